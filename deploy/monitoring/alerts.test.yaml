@@ -115,7 +115,7 @@ tests:
                 runbook_url: docs/operating/problems.md#zklleaderchanges
                 description: >-
                   Read the reason of the event not_serving in the logs. Fix stalls and packet loss,
-                  or raise timing.electionTimeoutMs.
+                  or raise timing.electionTimeoutMs. `zkl status` shows the details.
       - { eval_time: 50m, alertname: ZklLeaderChanges }
   - interval: 5m
     name: a backup, then all servers restart, then none for two days; one never had any; one is new
@@ -176,6 +176,14 @@ tests:
       - { series: 'zkl_disk_free_bytes{cluster_id="well",server_id="1"}', values: '21x15' }
       - { series: 'zkl_disk_size_bytes{cluster_id="ill",server_id="1"}', values: '100x15' }
       - { series: 'zkl_disk_size_bytes{cluster_id="well",server_id="1"}', values: '100x15' }
+      - { series: 'zkl_disk_free_inodes{cluster_id="ill",server_id="1"}', values: '19x15' }
+      - { series: 'zkl_disk_inodes{cluster_id="ill",server_id="1"}', values: '100x15' }
+      - { series: 'zkl_disk_free_inodes{cluster_id="well",server_id="1"}', values: '21x15' }
+      - { series: 'zkl_disk_inodes{cluster_id="well",server_id="1"}', values: '100x15' }
+      - { series: 'zkl_disk_free_inodes{cluster_id="large",server_id="1"}', values: '20000x15' }
+      - { series: 'zkl_disk_inodes{cluster_id="large",server_id="1"}', values: '1000000x15' }
+      - { series: 'zkl_disk_free_inodes{cluster_id="unlimited",server_id="1"}', values: '0x15' }
+      - { series: 'zkl_disk_inodes{cluster_id="unlimited",server_id="1"}', values: '0x15' }
       - {
           series: 'zkl_certificate_expiry_timestamp_seconds{cluster_id="ill",server_id="1",of="server"}',
           values: '1123200x15',
@@ -238,8 +246,8 @@ tests:
                 description: >-
                   Free some space on the disk of the data directory, more than
                   limits.logSegmentBytes (16 MiB by default), or enlarge it. The server then
-                  recovers by itself. Never delete log segments or snapshots. `zkl status` shows the
-                  details.
+                  recovers by itself. Never delete log segments or snapshots. If df shows free
+                  space, the inodes (df -i) or a quota are used up. `zkl status` shows the details.
       - { eval_time: 9m, alertname: ZklDiskFillsUp }
       - eval_time: 10m
         alertname: ZklDiskFillsUp
@@ -253,6 +261,19 @@ tests:
                   Free some space on the disk of the data directory by moving other files away, or
                   enlarge it. Never delete log segments or snapshots. `zkl status` shows the
                   details.
+      - { eval_time: 9m, alertname: ZklInodesRunOut }
+      - eval_time: 10m
+        alertname: ZklInodesRunOut
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster_id: ill, server_id: '1' }
+            exp_annotations:
+              summary: 'ill: the disk of server 1 has few inodes left'
+              <<: &ZklInodesRunOut
+                runbook_url: docs/operating/problems.md#zklinodesrunout
+                description: >-
+                  Move files of other programs off the disk of the data directory, or enlarge it: df
+                  -i shows its inodes. Never delete log segments or snapshots. `zkl status` shows
+                  the details.
       - eval_time: 0m
         alertname: ZklCertificateEnds
         exp_alerts:
@@ -263,8 +284,9 @@ tests:
                 runbook_url: docs/operating/problems.md#zklcertificateends
                 description: >-
                   Renew the certificate, and replace its files: the server reloads them within 10 s.
-                  For a certificate that zkl issued, see `zkl help cert server`. If a CA expires,
-                  replace that CA. `zkl status` shows the details.
+                  If zkl issued it, run `zkl cert cluster --renew` in the directory where you
+                  created it, or for the certificate of a single server see `zkl help cert server`.
+                  If a CA expires, replace that CA. `zkl status` shows the details.
       - { eval_time: 4m, alertname: ZklNotServing }
       - eval_time: 5m
         alertname: ZklNotServing
@@ -314,7 +336,7 @@ tests:
                 runbook_url: docs/operating/problems.md#zkloverloaded
                 description: >-
                   Raise the CPU limit, stop swapping, or find the load with `zkl clients` and in
-                  zkl_operations_total.
+                  zkl_operations_total. `zkl status` shows the details.
       - { eval_time: 0m, alertname: ZklReloadFailed }
       - eval_time: 1m
         alertname: ZklReloadFailed

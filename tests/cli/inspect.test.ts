@@ -1,3 +1,4 @@
+import { acquireLease, releaseLease } from '@zkl/client-sdk';
 import { Inspector } from '@zkl/client-sdk/inspect';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -48,4 +49,28 @@ test('`locks` shows who blocks a lock, with names escaped, and `sessions end` fr
   const again = await run('sessions', 'end', id, '--json');
   expect([again.code, again.json()]).toMatchObject([1, [{ ok: false, error: { code: 'NO_SESSION' } }]]);
   expect((await run('sessions', 'bob')).code).toBe(2);
+});
+
+test('`locks` lists contended locks first, even from beyond its limit, but not with --json', async () => {
+  await using ann = await open('ann', 120_000);
+  await using bob = await open('bob', 120_000);
+  for (const name of ['a', 'b', 'c', 'z']) await new Lock(ann, `/many/${name}`).acquire();
+  void new Lock(bob, '/many/z').acquire().catch(() => undefined);
+  await until(async () => (await ann.exists('/many/z'))?.numChildren === 2);
+  const pathsOf = async (...flags: string[]) =>
+    (await run('locks', '/many', ...flags)).stdout.match(/\/many\/\w(?!\/)/g);
+  expect(await pathsOf()).toEqual(['/many/z', '/many/a', '/many/b', '/many/c']);
+  expect(await pathsOf('--limit', '2')).toEqual(['/many/z', '/many/a']);
+  expect(await pathsOf('--limit', '2', '--json')).toEqual(['/many/a', '/many/b']);
+  expect((await run('locks', '/many', '--limit', '2')).stdout).toContain('stopped at 2 locks');
+});
+
+test('`locks` calls a lease a lease, and keeps its fields in JSON', async () => {
+  const client = cluster.client();
+  const held = await acquireLease(client, '/leased', { ttlMs: 120_000 });
+  expect((await run('locks', '/leased')).stdout).toMatch(/ holder .* lease /);
+  const { stdout } = await run('locks', '/leased', '--json');
+  expect(stdout).toContain('"silent":false');
+  expect(stdout).not.toContain('isLease');
+  if (held.acquired) await releaseLease(client, held.lease);
 });

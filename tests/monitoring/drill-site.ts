@@ -20,8 +20,9 @@ export interface Check {
   readonly notChecked: readonly { readonly names: readonly string[]; readonly reason: string }[];
 }
 
-/** How full the disk of the machine that runs the tests is must not matter. */
-export const IGNORE_HOST_DISK = ['--ignore', 'ZklDiskFillsUp'] as const;
+/** How full and how busy the machine that runs the tests is must not matter. */
+export const OF_HOST: readonly string[] = ['ZklDiskFillsUp', 'ZklOverloaded'];
+export const IGNORE_HOST = ['--ignore', OF_HOST.join()] as const;
 
 function toCheck({ code, stdout, stderr }: Omit<Run, 'json'>): Check {
   const line = stdout.split('\n').find((each) => each.includes('"problems":'));
@@ -39,6 +40,7 @@ export class DrillSite {
   /** The network in which `zkl` runs. Default: the machine's. */
   network: OwnNetwork | undefined;
   #cluster: ProcessCluster | undefined;
+  readonly #servers = new Map<number, ServerProcess>();
   #program = '';
   #faultVersion = 0;
 
@@ -71,7 +73,13 @@ export class DrillSite {
   }
 
   start(id: number, ...flags: string[]): ServerProcess {
-    return this.cluster.startProgram(id, this.#program, ...flags);
+    const server = this.cluster.startProgram(id, this.#program, ...flags);
+    this.#servers.set(id, server);
+    return server;
+  }
+
+  signal(id: number, signal: 'SIGSTOP' | 'SIGCONT'): void {
+    this.#servers.get(id)!.child.kill(signal);
   }
 
   async restart(id: number, ...flags: string[]): Promise<void> {
@@ -80,7 +88,7 @@ export class DrillSite {
   }
 
   async wait(): Promise<void> {
-    const { code, stderr } = await this.zkl('status', '--wait', '--timeout', String(PATIENCE_MS));
+    const { code, stderr } = await this.zkl('status', '--wait');
     expect(code, stderr).toBe(0);
   }
 
@@ -113,11 +121,12 @@ export class DrillSite {
   }
 
   /** Pastes the remedy's command that begins with `start` into a shell, and returns its output. */
-  async paste({ remedy }: Problem, start: string): Promise<string> {
+  async paste({ remedy }: Problem, start: string, directory = '.'): Promise<string> {
     const command = remedy.split('`').find((part, at) => at % 2 === 1 && part.startsWith(start));
     expect(command, remedy).toBeDefined();
-    const script = `zkl() { "$NODE" "$CLI" "$@"; }; ${command}`;
+    const script = `zkl() { "$NODE" "$CLI" "$@"; }; cd "$DIRECTORY" && ${command}`;
     const environment = {
+      DIRECTORY: directory,
       NODE: process.execPath,
       CLI: process.env['CLI_PROGRAM_UNDER_TEST'],
     };

@@ -3,7 +3,7 @@ import { PROBLEMS, type ProblemName } from '@zkl/client-sdk/internal/problems';
 import { expect, it } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { until } from '../support/until.js';
-import { DrillSite, IGNORE_HOST_DISK } from './drill-site.js';
+import { DrillSite, OF_HOST } from './drill-site.js';
 import { DRILLS, OBSTACLES } from './drills.js';
 
 /** Files are reloaded every 10 s, and a deadlock or a lag must have lasted as long. */
@@ -14,7 +14,7 @@ it.for(Object.keys(PROBLEMS) as ProblemName[])('%s is named, and its remedy ends
   await using cleanup = new Cleanup();
   const site = new DrillSite(cleanup);
   const { expected, repair } = await DRILLS[name](site);
-  const ignore = name === 'ZklDiskFillsUp' ? [] : IGNORE_HOST_DISK;
+  const ignore = ['--ignore', OF_HOST.filter((other) => other !== name).join()];
 
   let last = await site.check(...ignore);
   const find = async () => (last = await site.check(...ignore)).problems.find((each) => each.name === name);

@@ -8,13 +8,14 @@ import { Schedules } from '@zkl/client-sdk/recipes/schedule';
 import type { ServerDependencies } from '@zkl/server/testing';
 import { expect } from 'vitest';
 import { fileWith, POLICY, tokenOf } from '../auth/support.js';
+import { zkl } from '../cli/run-zkl.js';
 import { OwnNetwork, stop, whyNoNetwork } from '../start/own-network.js';
+import { temporaryDirectory } from '../support/cleanup.js';
 import { planCluster } from '../support/cluster.js';
 import { ProcessCluster } from '../support/process-cluster.js';
 import { NODE_ARGS } from '../support/server-process.js';
 import { RARELY, storeJob } from '../support/stored-job.js';
 import { until } from '../support/until.js';
-import { newAuthority, renew } from '../tls/support.js';
 import type { DrillSite } from './drill-site.js';
 
 /** A problem that has been caused. */
@@ -29,10 +30,13 @@ const MIB = 1024 * 1024;
 /** A shell would misread it without quotes. */
 const ODD = "/it's $(a) b";
 
+const WHY_NO_TMPFS =
+  (process.getuid?.() !== 0 || spawnSync('unshare', ['--mount', 'true']).status !== 0) && 'it must mount a tmpfs';
+
 /** Why a drill cannot run on this machine. */
 export const OBSTACLES: Partial<Record<ProblemName, string | false>> = {
-  ZklDiskFillsUp:
-    (process.getuid?.() !== 0 || spawnSync('unshare', ['--mount', 'true']).status !== 0) && 'it must mount a tmpfs',
+  ZklDiskFillsUp: WHY_NO_TMPFS,
+  ZklInodesRunOut: WHY_NO_TMPFS,
   ZklOpenToEverybody: whyNoNetwork() ?? false,
 };
 
@@ -41,6 +45,18 @@ async function stopFollower(site: DrillSite): Promise<Incident> {
   const id = await site.follower();
   await site.cluster.stop([id], 'SIGKILL');
   return { expected: { servers: [id], message: new RegExp(`server ${id}`) }, repair: () => site.restart(id) };
+}
+
+/** Starts one server on a file system of its own, and returns its data directory. */
+async function serveOnTmpfs(site: DrillSite, options: string): Promise<string> {
+  await site.plan(1);
+  const disk = site.cluster.path(1);
+  await mkdir(disk);
+  execFileSync('mount', ['-t', 'tmpfs', '-o', options, 'tmpfs', disk]);
+  site.cleanup.add(() => void execFileSync('umount', ['--lazy', disk]));
+  site.start(1, '--limits-log-segment-bytes', String(MIB));
+  await site.wait();
+  return disk;
 }
 
 async function guard(site: DrillSite): Promise<void> {
@@ -139,15 +155,55 @@ export const DRILLS: Record<ProblemName, (site: DrillSite) => Promise<Incident>>
   },
 
   async ZklDiskFillsUp(site) {
-    await site.plan(1);
-    const disk = site.cluster.path(1);
-    await mkdir(disk);
-    execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=128m', 'tmpfs', disk]);
-    site.cleanup.add(() => void execFileSync('umount', ['--lazy', disk]));
-    site.start(1, '--limits-log-segment-bytes', String(MIB));
-    await site.wait();
+    const disk = await serveOnTmpfs(site, 'size=128m');
     await writeFile(join(disk, 'other'), new Uint8Array(110 * MIB));
     return { expected: { servers: [1], message: /is [89]\d % full/ }, repair: () => rm(join(disk, 'other')) };
+  },
+
+  async ZklInodesRunOut(site) {
+    const other = join(await serveOnTmpfs(site, 'size=128m,nr_inodes=200'), 'other');
+    await mkdir(other);
+    for (let at = 0; at < 170; at++) await writeFile(join(other, String(at)), '');
+    return {
+      expected: { servers: [1], message: /has \d+ of 200 inodes left/ },
+      repair: () => rm(other, { recursive: true }),
+    };
+  },
+
+  async ZklLeaderChanges(site) {
+    await site.serve(3);
+    for (let pauses = 0; pauses < 4; pauses++) {
+      const { leaderId } = await site.client().cluster.members();
+      site.signal(leaderId, 'SIGSTOP');
+      await site.cluster.client(...site.cluster.ids.filter((id) => id !== leaderId)).put('/a', 'x');
+      site.signal(leaderId, 'SIGCONT');
+      await site.wait();
+    }
+    return {
+      expected: { message: /\d elections in 10 minutes, because servers [\d, ]+ lost the leadership/ },
+      repair: async () => {
+        for (const id of site.cluster.ids) {
+          await site.restart(id, '--timing-election-timeout-ms', '2000');
+          await site.wait();
+        }
+      },
+    };
+  },
+
+  async ZklOverloaded(site) {
+    await site.serve(1);
+    // As under a CPU limit, the server runs for only a part of each period.
+    let ticks = 0;
+    const limit = setInterval(() => site.signal(1, ticks++ % 4 === 0 ? 'SIGCONT' : 'SIGSTOP'), 100);
+    site.cleanup.add(() => clearInterval(limit));
+    return {
+      expected: { servers: [1], message: /its event loop was blocked for \d+ of the last 30 s/ },
+      repair: async (problem) => {
+        await site.paste(problem, 'zkl clients');
+        clearInterval(limit);
+        site.signal(1, 'SIGCONT');
+      },
+    };
   },
 
   async ZklMemoryFillsUp(site) {
@@ -179,15 +235,17 @@ export const DRILLS: Record<ProblemName, (site: DrillSite) => Promise<Incident>>
   },
 
   async ZklCertificateEnds(site) {
-    const authority = await newAuthority(site.cleanup);
-    const files = await authority.server(undefined, 3);
-    site.flags = ['--ca-file', authority.caFile];
-    await site.serve(1, '--tls-mode', 'required', '--tls-cert-file', files.certFile, '--tls-key-file', files.keyFile);
+    const directory = await temporaryDirectory(site.cleanup);
+    const secrets = join(directory, 'secrets');
+    expect((await zkl(['cert', 'cluster', '127.0.0.1', '--days', '3', '--out', secrets])).code).toBe(0);
+    site.flags = ['--ca-file', join(secrets, 'ca.pem')];
+    const files = ['--tls-cert-file', join(secrets, 'server.pem'), '--tls-key-file', join(secrets, 'server.key')];
+    await site.serve(1, '--tls-mode', 'required', ...files);
     return {
       expected: { servers: [1], message: /its certificate expires at/ },
       repair: async (problem) => {
         expect(await site.paste(problem, 'zkl help')).toContain('--days');
-        await renew(files, await authority.server());
+        await site.paste(problem, 'zkl cert cluster', directory);
       },
     };
   },

@@ -102,12 +102,14 @@ describe('alerts and the problems of `zkl status`', () => {
 
   it.each([
     ['ZklDiskFillsUp', '<', THRESHOLDS.diskFreeShareMin],
+    ['ZklInodesRunOut', '<', THRESHOLDS.freeInodesMin],
+    ['ZklLeaderChanges', '>', THRESHOLDS.leaderChangesMax],
     ['ZklMemoryFillsUp', '>', THRESHOLDS.dataShareMax],
     ['ZklFollowerLags', '>', THRESHOLDS.lagBytesMax],
     ['ZklClockSkew', '>', THRESHOLDS.clockSkewMsMax / 1_000],
     ['ZklCertificateEnds', '<', THRESHOLDS.certificateLeftMsMin / 1_000],
   ])('%s has one threshold', (name, operator, threshold) => {
-    const [, found, product = ''] = /([<>]) ([\d.]+(?: \* \d+)*)/.exec(alertOf(name)?.expr ?? '') ?? [];
+    const [, found, product = ''] = /([<>]) (?!0\))([\d.]+(?: \* \d+)*)/.exec(alertOf(name)?.expr ?? '') ?? [];
     expect([found, product.split('*').reduce((all, factor) => all * Number(factor), 1)]).toEqual([operator, threshold]);
   });
 });

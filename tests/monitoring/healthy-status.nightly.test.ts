@@ -7,8 +7,8 @@ import { temporaryFolder, zkl } from '../cli/run-zkl.js';
 import { Cleanup } from '../support/cleanup.js';
 import { until } from '../support/until.js';
 import { BuiltRelease } from '../upgrade/programs.js';
-import { isInHistory, RELEASE_0_10 } from '../upgrade/release-source.js';
-import { DrillSite, IGNORE_HOST_DISK } from './drill-site.js';
+import { isInHistory, RELEASE_0_10, RELEASE_0_11 } from '../upgrade/release-source.js';
+import { DrillSite, IGNORE_HOST } from './drill-site.js';
 
 /** Repeats each step until the returned function is called, which reports how many have run. */
 function keepBusy(cleanup: Cleanup, ...steps: (() => Promise<unknown>)[]): () => Promise<number> {
@@ -48,25 +48,49 @@ it('finds no problem after an election, under load, and while snapshots are writ
   const snapshots = new Set<bigint>();
   for (let looks = 0; looks < 10 || snapshots.size < 4; looks++) {
     expect(looks).toBeLessThan(200);
-    expect(await site.check(...IGNORE_HOST_DISK)).toMatchObject({ code: 0, problems: [] });
+    expect(await site.check(...IGNORE_HOST)).toMatchObject({ code: 0, problems: [] });
     snapshots.add((await clients[0]!.cluster.status()).snapshotZxid);
   }
   expect(await stop()).toBeGreaterThan(100);
 });
 
-it('a local cluster is quiet, and in its shell also about a stopped server', async () => {
+it('a local cluster is quiet, until a server stops', async () => {
   await using folder = await temporaryFolder();
   const at = ['--data-dir', folder.path];
   expect((await zkl(['cluster', 'start', ...at])).code).toBe(0);
-  const { stdout, stderr } = await zkl(at, { stdin: 'put /a x\nstatus\nmembers\ncluster kill 3\nstatus\n' });
-  expect(stdout).toContain('no answer');
+  const { stdout, stderr } = await zkl(at, { stdin: 'put /a x\nstatus\nmembers\n' });
   expect(stdout + stderr).not.toContain('Zkl');
+  expect(await zkl(at, { stdin: 'cluster kill-leader\nstatus\n' })).toMatchObject({
+    stdout: expect.stringContaining('no answer') as unknown,
+    stderr: expect.stringContaining('ZklServerAway') as unknown,
+  });
+  await zkl(['cluster', 'restart', ...at]);
+  await zkl(['cluster', 'kill', '3', ...at]);
   expect(await readFile(join(folder.path, 'server-1.log'), 'utf8')).not.toContain('bootstrap_enabled');
   await until(async () =>
     (await zkl(['status', ...at])).stderr.includes('Start it with `zkl cluster restart 3 --data-dir '),
   );
   await zkl(['cluster', 'restart', '3', ...at]);
-  expect((await zkl(['status', '--wait', '--check', '--timeout', '60000', ...at])).code).toBe(0);
+  expect((await zkl(['status', '--wait', '--check', ...IGNORE_HOST, ...at])).code).toBe(0);
+});
+
+it('finds no problem after transfers of the leadership, and after one long pause', async () => {
+  await using cleanup = new Cleanup();
+  const site = new DrillSite(cleanup);
+  await site.serve(3);
+  const { leaderId } = await site.client().cluster.members();
+  const other = (leaderId % 3) + 1;
+  site.signal(leaderId, 'SIGSTOP');
+  await site.cluster.client(other).put('/a', 'x');
+  site.signal(leaderId, 'SIGCONT');
+  await site.wait();
+  for (let round = 0; round < 4; round++) {
+    for (const id of [leaderId, other]) {
+      expect(await site.client().cluster.transferLeadership(id)).toBe(id);
+      await site.wait();
+    }
+  }
+  expect(await site.check(...IGNORE_HOST)).toMatchObject({ code: 0, problems: [] });
 });
 
 /** Restarts each server twice under load, the second time without its data. */
@@ -90,6 +114,7 @@ it('a rolling restart that `--wait` paces keeps the quorum, and it does not end 
   const site = new DrillSite(cleanup);
   await site.serve(3);
   await expectSafeRestart(site, (id) => site.start(id));
+  expect(await site.check(...IGNORE_HOST)).toMatchObject({ code: 0, problems: [] });
   await site.cluster.stop([3]);
   const { code, stderr } = await zkl([
     'status',
@@ -121,4 +146,21 @@ describe.skipIf(!isInHistory(RELEASE_0_10.commit))('with the servers of an earli
       .poll(gaps)
       .toMatch(/^0\nrelease 0.10 .* 1, 2, 3: .*ZklDiskFillsUp.*\n.*release 0.10 .*ZklJobFailed.*$/);
   });
+});
+
+it.skipIf(!isInHistory(RELEASE_0_11.commit))('`--check` lists what servers of 0.11 do not report', async () => {
+  await using cleanup = new Cleanup();
+  const built = await BuiltRelease.build(RELEASE_0_11);
+  cleanup.add(() => built.remove());
+  const site = new DrillSite(cleanup);
+  await site.plan(1);
+  site.cluster.startProgram(1, built.server.file);
+  await site.wait();
+  await expect
+    .poll(() => site.check(...IGNORE_HOST))
+    .toMatchObject({
+      code: 0,
+      notChecked: [{ names: ['ZklInodesRunOut', 'ZklOverloaded'], reason: 'release 0.11 on server 1' }],
+      notes: [expect.stringContaining('not checked')],
+    });
 });

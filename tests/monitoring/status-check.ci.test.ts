@@ -1,12 +1,13 @@
-import { createClient } from '@zkl/client-sdk';
+import { createClient, isZklError, Lock, Queue } from '@zkl/client-sdk';
 import { readDataFacts } from '@zkl/client-sdk/internal/problems';
 import { expect, it } from 'vitest';
 import { fileWith, POLICY, startGuarded, tokenOf } from '../auth/support.js';
 import { zkl } from '../cli/run-zkl.js';
 import { Cleanup } from '../support/cleanup.js';
-import { planCluster } from '../support/cluster.js';
+import { planCluster, startServer } from '../support/cluster.js';
 import { freePort } from '../support/ports.js';
 import { storeJob } from '../support/stored-job.js';
+import { until } from '../support/until.js';
 
 it('shows paths only with `read`, and counts only with `observe`', async () => {
   await using cleanup = new Cleanup();
@@ -69,9 +70,52 @@ it('a remedy names the cluster and the credentials that the flags named', async 
     zkl(['history', '/top', ...flags]),
     zkl(flags, { stdin: 'status\n' }),
   ]);
-  expect(status.stderr).toContain(`\`zkl status --wait --timeout 300000 ${flags.join(' ')}\``);
+  expect(status.stderr).toContain(`\`zkl status --wait ${flags.join(' ')}\``);
   expect(history.stderr).toContain(` ${flags.join(' ')}\` restores the subtree`);
-  expect(shell.stderr).toContain('`zkl status --wait --timeout 300000`');
+  expect(shell.stderr).toContain('`zkl status --wait`');
+});
+
+it('a server at its limit on connections is not taken for a cluster without a leader', async () => {
+  await using cleanup = new Cleanup();
+  const { baseUrl } = await startServer(cleanup, { limits: { connectionsMax: 20 } });
+  const read = () => cleanup.use(createClient({ endpoints: [baseUrl], timeoutMs: 2_000, logger: false })).get('/');
+  const isRefused = (error: unknown): boolean => isZklError(error, 'TOO_MANY_CONNECTIONS');
+  await until('the limit', () => read().then(() => false, isRefused));
+  const status = ['status', '--check', '--endpoints', baseUrl];
+  const [text, json] = await Promise.all([zkl(status), zkl([...status, '--json'])]);
+  expect([text.code, json.code]).toEqual([1, 1]);
+  expect(text.stdout).toContain('the leader is unknown');
+  expect(text.stdout).not.toMatch(/no leader|restore/);
+  expect(json.json().slice(0, 2)).toMatchObject([{ serving: false }, { problems: [{ name: 'ZklClientLimited' }] }]);
+});
+
+it('`--check` notes refused credentials, and the longest wait for a lock that the caller may read', async () => {
+  await using cleanup = new Cleanup();
+  const { baseUrl } = await startGuarded(cleanup);
+  const withToken = (token: string) => cleanup.use(createClient({ endpoints: [baseUrl], credentials: { token } }));
+  const sessions = [await withToken(tokenOf('ops')).session(), await withToken(tokenOf('ops')).session()];
+  // The consumers of two queues wait first, and in opposite orders.
+  for (const [at, path] of ['/mails', '/sms'].entries()) {
+    for (const [count, session] of [sessions[at]!, sessions[1 - at]!].entries()) {
+      new Queue(session, path).take().catch(() => undefined);
+      await until(async () => (await session.exists(`${path}/takers`))?.numChildren === count + 1);
+    }
+  }
+  await new Lock(sessions[0]!, '/top/report').acquire();
+  new Lock(sessions[1]!, '/top/report').acquire().catch(() => undefined);
+  await expect(withToken('x'.repeat(43)).get('/')).rejects.toMatchObject({ code: 'CREDENTIALS_REFUSED' });
+
+  const client = withToken(tokenOf('ops'));
+  await expect
+    .poll(() => readDataFacts(client, 10_000, {}))
+    .toMatchObject({ longestWait: { path: '/top/report' }, deadlocks: [] });
+  const checkAs = async (name: string) =>
+    zkl(['status', '--check', '--endpoints', baseUrl, '--token-file', await fileWith(cleanup, tokenOf(name))]);
+  const [ops, monitor] = await Promise.all([checkAs('ops'), checkAs('monitor')]);
+  expect(ops.stderr).toMatch(/longest wait for a lock is [\d.]+ s, at \/top\/report, which has 1 waiter\n/);
+  expect(ops.stderr).toMatch(/server 1 has refused credentials .* ago from 127\.0\.0\.1\n/);
+  expect(ops.stdout).not.toMatch(/longest wait|refused credentials|ZklDeadlock/);
+  expect(monitor.stdout + monitor.stderr).not.toContain('/top');
 });
 
 it('a remedy names the cluster of a variable, except in the lines that scripts read', async () => {

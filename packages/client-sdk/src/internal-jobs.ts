@@ -3,6 +3,6 @@
  * change in any release. It is separate from `internal.ts`, because loading blocks the leader's
  * event loop.
  */
-export { findCycles } from './inspect/deadlocks.js';
+export { findCycles, withoutStandbys } from './inspect/deadlocks.js';
 export { readJob } from './recipes/schedule/job-znodes.js';
 export { statusOf } from './recipes/schedule/status.js';

@@ -1,11 +1,13 @@
 /** The components of `Coordination` have their own tests, which cannot see how it connects them. */
 import { Readable } from 'node:stream';
+import { systemClock } from '@zkl/consensus';
 import { MemoryLogStore } from '@zkl/consensus/memory';
 import { encodeCommand } from '@zkl/wire';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { silentLogger } from './base/logger.js';
 import { composeReplica } from './compose-replica.js';
 import { Coordination } from './coordination/coordination.js';
+import { LoopStalls } from './metrics/loop-stalls.js';
 import { resolveOptions } from './options/resolve-options.js';
 import type { RunContext } from './server-context.js';
 import { testOwners } from './testing/test-owners.js';
@@ -21,6 +23,7 @@ function setUp() {
     ...shared,
     logStore: new MemoryLogStore(),
     dependencies: {},
+    loopStalls: new LoopStalls(systemClock),
     accessControl: { status: { enforced: false } },
     stateMemory: { verdict: 'unknown' },
     announcement: { isSettled: false },

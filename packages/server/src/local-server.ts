@@ -262,6 +262,7 @@ export class LocalServer implements ServerBackend {
         this.#run.conditions.onRefused(reason, lacksMemory);
         parts().measures?.onRefused(reason);
       },
+      onCertificateRefused: (address) => this.#context.accessControl.refusals.credentials.add(address),
     });
   }
 

@@ -2,6 +2,7 @@ import type { LogStore } from '@zkl/consensus';
 import type { Logger } from './base/logger.js';
 import type { ReloadState } from './base/watched-files.js';
 import type { Owners } from './coordination/owners/owners.js';
+import type { LoopStalls } from './metrics/loop-stalls.js';
 import type { Measures } from './metrics/measures.js';
 import type { MemberAddress } from './options/members.js';
 import type { ServerOptions } from './options/resolve-options.js';
@@ -43,4 +44,5 @@ export interface RunContext extends ServerContext {
   readonly logStore: LogStore;
   /** Undefined when metrics are off. */
   readonly measures: Measures | undefined;
+  readonly loopStalls: LoopStalls;
 }

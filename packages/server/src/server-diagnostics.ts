@@ -9,6 +9,8 @@ import type { DataLayers } from './server-layers.js';
 
 /** Well below the time for which another server waits for this one's report. */
 const DISK_WAIT_MS = 50;
+/** An older measurement is left out, so that the disk is reported as not checked. */
+const DISK_AGE_MS_MAX = 60_000;
 const REFUSALS_MAX = 10;
 
 /** Returns a function that collects the facts in which `zkl status` looks for problems. */
@@ -20,7 +22,7 @@ export function diagnosticsReader(context: RunContext, layers: DataLayers): () =
     return space && { value: space, reuseMs: 0 };
   });
   return async () => {
-    const space = await disk.read(DISK_WAIT_MS, Infinity);
+    const space = await disk.read(DISK_WAIT_MS, DISK_AGE_MS_MAX);
     const refusals: Omit<Refusal, '$typeName'>[] = [];
     for (const owner of owners.values()) {
       const refusal = owner.currentRefusal();
@@ -29,6 +31,8 @@ export function diagnosticsReader(context: RunContext, layers: DataLayers): () =
     return create(DiagnosticsSchema, {
       diskFreeBytes: space?.freeBytes ?? 0,
       diskSizeBytes: space?.sizeBytes ?? 0,
+      freeInodes: space?.freeInodes ?? 0,
+      inodes: space?.inodes ?? 0,
       pendingWriteMs: logStore.pendingWriteMs ?? 0,
       unsafeClusterState: unsafeClusterState(context, layers.replica) ?? '',
       isForDevelopment: dependencies.isForDevelopment === true,
@@ -36,6 +40,8 @@ export function diagnosticsReader(context: RunContext, layers: DataLayers): () =
       authorityExpiresAtMs: context.tls().authorityExpiresAtMs ?? 0,
       refusals,
       lags: layers.coordination.inspection.activity.lastingLags,
+      loopStalls: context.loopStalls.recent,
+      refusedCredentials: context.accessControl.refusals.credentials.recent,
     });
   };
 }

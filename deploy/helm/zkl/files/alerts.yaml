@@ -68,7 +68,8 @@ groups:
           description: >-
             Free some space on the disk of the data directory, more than limits.logSegmentBytes (16
             MiB by default), or enlarge it. The server then recovers by itself. Never delete log
-            segments or snapshots. `zkl status` shows the details.
+            segments or snapshots. If df shows free space, the inodes (df -i) or a quota are used
+            up. `zkl status` shows the details.
           runbook_url: '{{ $externalLabels.zkl_sources }}docs/operating/problems.md#zklwritesrefused'
       - alert: ZklDiskFillsUp
         expr: zkl_disk_free_bytes / zkl_disk_size_bytes < 0.2
@@ -80,6 +81,17 @@ groups:
             Free some space on the disk of the data directory by moving other files away, or enlarge
             it. Never delete log segments or snapshots. `zkl status` shows the details.
           runbook_url: '{{ $externalLabels.zkl_sources }}docs/operating/problems.md#zkldiskfillsup'
+      - alert: ZklInodesRunOut
+        expr: zkl_disk_free_inodes < 10000 and zkl_disk_free_inodes / zkl_disk_inodes < 0.2
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.cluster_id }}: the disk of server {{ $labels.server_id }} has few inodes left'
+          description: >-
+            Move files of other programs off the disk of the data directory, or enlarge it: df -i
+            shows its inodes. Never delete log segments or snapshots. `zkl status` shows the
+            details.
+          runbook_url: '{{ $externalLabels.zkl_sources }}docs/operating/problems.md#zklinodesrunout'
       - alert: ZklSlowDisk
         expr: >-
           histogram_quantile(0.99,
@@ -101,7 +113,7 @@ groups:
           summary: '{{ $labels.cluster_id }}: {{ $value }} new leaders in 10 minutes'
           description: >-
             Read the reason of the event not_serving in the logs. Fix stalls and packet loss, or
-            raise timing.electionTimeoutMs.
+            raise timing.electionTimeoutMs. `zkl status` shows the details.
           runbook_url: '{{ $externalLabels.zkl_sources }}docs/operating/problems.md#zklleaderchanges'
       # Servers are scraped at different times, so compare each clock's distance from the time of its
       # scrape. The clock of Prometheus cancels out.
@@ -123,9 +135,10 @@ groups:
         annotations:
           summary: '{{ $labels.cluster_id }}: the {{ $labels.of }} certificate of server {{ $labels.server_id }} expires soon'
           description: >-
-            Renew the certificate, and replace its files: the server reloads them within 10 s. For a
-            certificate that zkl issued, see `zkl help cert server`. If a CA expires, replace that
-            CA. `zkl status` shows the details.
+            Renew the certificate, and replace its files: the server reloads them within 10 s. If
+            zkl issued it, run `zkl cert cluster --renew` in the directory where you created it, or
+            for the certificate of a single server see `zkl help cert server`. If a CA expires,
+            replace that CA. `zkl status` shows the details.
           runbook_url: '{{ $externalLabels.zkl_sources }}docs/operating/problems.md#zklcertificateends'
       # The metric resets when a server restarts, so use its maximum over time. A new cluster has 26
       # hours to make its first backup.
@@ -222,7 +235,7 @@ groups:
           summary: '{{ $labels.cluster_id }}: server {{ $labels.server_id }} is short of CPU time'
           description: >-
             Raise the CPU limit, stop swapping, or find the load with `zkl clients` and in
-            zkl_operations_total.
+            zkl_operations_total. `zkl status` shows the details.
           runbook_url: '{{ $externalLabels.zkl_sources }}docs/operating/problems.md#zkloverloaded'
       - alert: ZklClientLimited
         expr: rate(zkl_owner_refusals_total[5m]) > 0

@@ -45,7 +45,7 @@ spec:
             description: >-
               Set initialClusterState to existing on every server (--initial-cluster-state existing,
               ZKL_INITIAL_CLUSTER_STATE=existing, or bootstrap: false with Helm). Restart them one
-              at a time, and run `zkl status --wait --timeout 300000` before each restart. `zkl
+              at a time, and run `zkl status --wait` before each restart. `zkl
               status` shows the details.
             runbook_url: '{{ $sources }}docs/operating/problems.md#zklmaybootstrap'
 {{- end }}

@@ -102,7 +102,7 @@ function formatGroup(
   const statuses = statusesOf(rows);
   const table = tableOf(rows, statuses, style, columns);
   const lines = [
-    ...summary(members, statuses, changedList(rows), isOnly),
+    ...summary(members, rows, isOnly),
     ...viaNotes(rows),
     ...clockNotes(statuses),
     ...securityNotes(statuses),
@@ -223,12 +223,8 @@ function lag(status: ServerStatus, all: readonly ServerStatus[]): string {
 }
 
 /** The summary lines below the table, each with its style. */
-function summary(
-  size: number,
-  statuses: readonly ServerStatus[],
-  list: ClusterMembers | undefined,
-  isOnly: boolean,
-): Note[] {
+function summary(size: number, rows: readonly ServerRow[], isOnly: boolean): Note[] {
+  const [statuses, list] = [statusesOf(rows), changedList(rows)];
   const witness = witnessOfLeader(statuses);
   const [leader, follower] = witness?.role === 'leading' ? [witness] : [undefined, witness];
   const ids = list && voterIdsOf(list);
@@ -236,6 +232,9 @@ function summary(
   const serving = voters.filter((status) => status.serving).length;
   const needed = majorityOf(ids?.length ?? size);
   const all = ids === undefined ? `${size} servers` : `${ids.length} voters`;
+  const refusing = rows.filter(({ status, isAtConnectionLimit }) => !status && isAtConnectionLimit).length;
+  if (witness === undefined && refusing >= needed)
+    return [[`the leader is unknown: ${refusing} of ${all} refuse the connection, having too many`, 'bad']];
   const lines: Note[] = [
     leader
       ? [

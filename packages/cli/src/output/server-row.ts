@@ -15,6 +15,8 @@ export interface ServerRow {
   readonly absence: string | undefined;
   /** The server was not asked, because the bearer token would be sent in clear text. */
   readonly isTokenWithheld?: boolean;
+  /** The server has refused the connection with `TOO_MANY_CONNECTIONS`. */
+  readonly isAtConnectionLimit?: boolean;
 }
 
 export function statusesOf(rows: readonly ServerRow[]): ServerStatus[] {

@@ -1,12 +1,12 @@
 import type { LockEntry, LockInfo, SessionClient, SessionInfo } from '@zkl/client-sdk/inspect';
 import { isDisconnected } from '@zkl/client-sdk/internal';
-import { jsonValue, showName, showValue } from './bytes.js';
+import { asText, jsonValue, showName, showValue } from './bytes.js';
 import type { JsonObject } from './output.js';
 import type { Style } from './style.js';
 import { formatTable } from './table.js';
 import { hexZxid } from '../base/zxid.js';
 
-/** The table shows only the beginning of longer data. */
+/** The table shows only the beginning of longer binary data, and of data that servers cut. */
 const DATA_BYTES_SHOWN = 40;
 
 /** The table of `zkl sessions`. @param columns - The maximum width; undefined: unlimited. */
@@ -51,8 +51,8 @@ export function formatLocks(locks: readonly LockInfo[], style: Style, columns?: 
   });
   // The data is how a holder identifies itself, and a lease has no client name.
   const needsData = locks.some(({ holders }) => holders.some(({ data, longData }) => data?.length || longData));
-  const optional = needsData ? ['token', 'queued', 'address', 'data'] : ['data', 'token', 'queued', 'address'];
-  return formatTable(head, rows, style, { columns, optional });
+  const optional = [...(needsData ? [] : ['data']), 'token', 'queued', 'address'];
+  return formatTable(head, rows, style, { columns, optional, movable: needsData ? 'data' : undefined });
 }
 
 export function jsonSession({ sessionId, client, ...session }: SessionInfo): JsonObject {
@@ -90,7 +90,8 @@ function nameOf(client: SessionClient | undefined): string {
   return showName(client.name || `(${client.protocol} client)`);
 }
 
-function stateOf({ ending, silent, client }: SessionInfo, style: Style): string {
+function stateOf({ ending, silent, isLease, client }: SessionInfo, style: Style): string {
+  if (isLease && !ending) return 'lease';
   const state = ending ? 'ending' : silent ? 'silent' : isDisconnected(client) ? 'disconnected' : '';
   return state && style.warn(state);
 }
@@ -98,7 +99,9 @@ function stateOf({ ending, silent, client }: SessionInfo, style: Style): string 
 /** @param bytes - The whole length, if `data` is only the beginning. */
 function showData(data: Uint8Array = new Uint8Array(), bytes = data.length): string {
   if (data.length === 0) return bytes === 0 ? '' : `(${bytes} bytes)`;
-  return bytes > DATA_BYTES_SHOWN ? `${showValue(beginningOf(data))}… (${bytes} bytes)` : showValue(data);
+  // Text is often an address, which is useless in part.
+  const isWhole = bytes === data.length && (bytes <= DATA_BYTES_SHOWN || asText(data) !== undefined);
+  return isWhole ? showValue(data) : `${showValue(beginningOf(data))}… (${bytes} bytes)`;
 }
 
 /** Cuts between two UTF-8 characters, so that text is still shown as text. */

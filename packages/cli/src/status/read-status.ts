@@ -1,4 +1,4 @@
-import type { Client, ClusterMembers, ZklError } from '@zkl/client-sdk';
+import type { Client, ClusterMembers, ServerStatus, ZklError } from '@zkl/client-sdk';
 import { partsOf, witnessOfLeader } from '@zkl/client-sdk/internal';
 import {
   readDataFacts,
@@ -19,6 +19,8 @@ export interface ReadStatusOptions {
   readonly timeoutMs?: number | undefined;
   /** How long a server may scan its data for problems. Undefined if problems are not wanted. */
   readonly scanWaitMs?: number | undefined;
+  /** Whether to ask a server directly if its report was too late for the overview. */
+  readonly asksAgain?: boolean;
   /** The user gave no endpoints. */
   readonly hasDefaultEndpoints: boolean;
 }
@@ -57,7 +59,8 @@ export async function readStatus(client: Client, options: ReadStatusOptions): Pr
     const { address, serverId: id } = report;
     if (report.kind === 'failed') {
       const isTokenWithheld = partsOf(report.error).variant === 'clearText';
-      return { id, address, status: undefined, absence: report.error.message, isTokenWithheld };
+      const isAtConnectionLimit = report.error.code === 'TOO_MANY_CONNECTIONS';
+      return { id, address, status: undefined, absence: report.error.message, isTokenWithheld, isAtConnectionLimit };
     }
     const asked = { endpoint: address, signal, timeoutMs: FOLLOW_UP_TIMEOUT_MS };
     const memberList = await client.cluster.members(asked).catch(() => undefined);
@@ -86,15 +89,31 @@ export async function readStatus(client: Client, options: ReadStatusOptions): Pr
   const rows = kept.map((row) => (isRunning(row) ? withReportedStatus(row, overview) : row));
   const { isChanging, ...quorum } = quorumOf(rows, overview);
   const groups = groupByHistory(rows).map((group) => statusesOf(group.rows).map(({ serverId }) => serverId));
+  const late = overview && options.asksAgain ? await readLateReports(client, statuses, overview, signal) : [];
   const facts: ClusterFacts = {
     ...quorum,
     nowMs: Date.now(),
-    reports: overview?.reports ?? [],
+    reports: [...(overview?.reports ?? []), ...late],
     level: overview?.level,
     data,
     ...(groups.length > 1 && { separateClusters: groups }),
   };
   return { rows, facts, isChanging, failure: failures[0] };
+}
+
+/** An overview waits only briefly for each server, so it often lacks one that is overloaded. */
+async function readLateReports(
+  client: Client,
+  statuses: readonly ServerStatus[],
+  overview: FullOverview,
+  signal: AbortSignal,
+): Promise<FullOverview['reports']> {
+  const missing = statuses.filter(({ serverId }) => overview.reports.every((report) => report.serverId !== serverId));
+  const reports = missing.map(async ({ serverId, address }) => {
+    const own = await readOverview(client, { signal, address, timeoutMs: FOLLOW_UP_TIMEOUT_MS }).catch(() => undefined);
+    return own?.reports.filter((report) => report.serverId === serverId) ?? [];
+  });
+  return (await Promise.all(reports)).flat();
 }
 
 /**
@@ -117,18 +136,21 @@ function quorumOf(rows: readonly ServerRow[], overview: FullOverview | undefined
   const list: Pick<ClusterMembers, 'members' | 'changing' | 'failuresTolerated'> | undefined =
     rows.find(({ id }) => id === leaderId)?.memberList ??
     (overview?.failuresTolerated === undefined ? newestList(rows) : overview);
-  const factsOf = (serverId: number): Pick<MemberFacts, 'serverId' | 'status' | 'absence'> => {
+  const factsOf = (serverId: number, address: string): Omit<MemberFacts, 'role' | 'health' | 'joining'> => {
     const status = statuses.find((each) => each.serverId === serverId);
-    return { serverId, status, absence: status ? undefined : 'noResponse' };
+    const isAtConnectionLimit = rows.some(
+      (row) => row.isAtConnectionLimit && (row.id === serverId || row.address === address),
+    );
+    return { serverId, address, status, absence: status ? undefined : 'noResponse', isAtConnectionLimit };
   };
   const members =
     list?.members.map(({ serverId, address, role, wantsVote, health }): MemberFacts => ({
-      ...factsOf(serverId),
-      ...{ address, role, health, joining: role === 'observer' && wantsVote },
+      ...factsOf(serverId, address),
+      ...{ role, health, joining: role === 'observer' && wantsVote },
     })) ??
     rows.map(({ id = 0, address }): MemberFacts => ({
-      ...factsOf(id),
-      ...{ address, role: 'voter', health: undefined, joining: false },
+      ...factsOf(id, address),
+      ...{ role: 'voter', health: undefined, joining: false },
     }));
   return {
     members,

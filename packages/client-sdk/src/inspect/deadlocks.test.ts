@@ -3,7 +3,8 @@ import { findDeadlocks } from './deadlocks.js';
 import type { LockEntry, LockInfo } from './session-types.js';
 
 function lock(path: string, holders: number[], waiters: number[]): LockInfo {
-  const entries = (ids: number[]) => ids.map((id) => ({ sessionId: BigInt(id) }) as LockEntry);
+  const entries = (ids: number[]) =>
+    ids.map((id) => ({ sessionId: BigInt(id), path: `${path}/lock-${id}` }) as LockEntry);
   return {
     path,
     holders: entries(holders),
@@ -43,4 +44,17 @@ it('ignores the queues of scheduled jobs, but not other locks of the same name',
   const crossed = (parent: string) => [lock(`${parent}/a/runners`, [1], [2]), lock(`${parent}/b/runners`, [2], [1])];
   expect(groupsOf(...crossed('/schedules'))).toEqual([]);
   expect(groupsOf(...crossed('/ci'))).toHaveLength(1);
+});
+
+it('ignores the consumers of queues, but not other locks of the same name', () => {
+  const crossed = (a: string, b: string) => [lock(a, [1], [2]), lock(b, [2], [1])];
+  expect(groupsOf(...crossed('/mails/takers', '/sms/takers'))).toEqual([]);
+  expect(groupsOf(...crossed('/mails/takers', '/mails/retries/takers'))).toEqual([]);
+  expect(groupsOf(...crossed('/mails/takers', '/locks/standby'))).toEqual([]);
+  expect(groupsOf(...crossed('/locks/takers', '/locks/makers'))).toHaveLength(1);
+  expect(groupsOf(...crossed('/takers', '/locks/makers'))).toHaveLength(1);
+});
+
+it('ignores the candidates of elections', () => {
+  expect(groupsOf({ ...lock('a', [1], [2]), isElection: true }, lock('b', [2], [1]))).toEqual([]);
 });

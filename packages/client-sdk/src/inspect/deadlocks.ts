@@ -4,19 +4,23 @@ import type { LockInfo } from './session-types.js';
 interface Queue {
   readonly path: string;
   readonly holders: readonly { readonly sessionId: bigint }[];
-  readonly waiters: readonly { readonly sessionId: bigint }[];
+  readonly waiters: readonly { readonly sessionId: bigint; readonly path: string }[];
+  readonly isElection?: boolean | undefined;
 }
 
 /** The lock of one slot of a `runOnce` job: `<path>/<key>/running-<slot>`. */
 const JOB_SLOT = /[^/]\/running-[^/]*$/;
 /** The queue of a scheduled job, which servers before 0.6 list as a lock. */
 const JOB_QUEUE = /\/schedules\/[^/]+\/runners$/;
+/** The entry of a consumer of a `Queue`. The first one waits for an item, and never for a lock. */
+const CONSUMER = /[^/]\/takers\/lock-\d+$/;
 
 /**
  * Finds groups of locks that may be deadlocked: a holder of each lock waits for another lock of the
  * group. This is a suspicion, because one session may run several independent tasks, and a
  * semaphore may have other holders that will release it. Only the listed entries are considered.
- * Waiting for a job does not count: every instance does so while it runs other jobs.
+ * Waiting for a job, a leadership or an item of a queue does not count: every instance does so
+ * while it has others.
  *
  * @returns The groups, each with at least two locks. In a simple cycle, the holder of each lock
  *   waits for the next one, and the holder of the last waits for the first.
@@ -25,12 +29,23 @@ export function findDeadlocks(locks: readonly LockInfo[]): LockInfo[][] {
   return findCycles(locks);
 }
 
+/** The locks that have waiters, except those at which healthy clients wait without a limit. */
+export function withoutStandbys<Lock extends Queue>(locks: readonly Lock[]): Lock[] {
+  const contended = locks.filter(({ waiters, isElection }) => waiters.length > 0 && !isElection);
+  const parentOf = ({ path }: Lock): string => path.slice(0, path.lastIndexOf('/'));
+  const locksBelow = new Map<string, number>();
+  for (const parent of contended.map(parentOf)) locksBelow.set(parent, (locksBelow.get(parent) ?? 0) + 1);
+  // A `Queue` has only one lock, so one with a sibling is the application's own.
+  const isOfQueue = (lock: Lock): boolean =>
+    locksBelow.get(parentOf(lock)) === 1 && lock.waiters.every(({ path }) => CONSUMER.test(path));
+  return contended.filter((lock) => !JOB_SLOT.test(lock.path) && !JOB_QUEUE.test(lock.path) && !isOfQueue(lock));
+}
+
 /** {@link findDeadlocks} for the server, which has its own type of lock. */
 export function findCycles<Lock extends Queue>(locks: readonly Lock[]): Lock[][] {
   type Vertex = Lock | bigint;
   const waitsFor = new Map<bigint, Lock[]>();
-  for (const lock of locks) {
-    if (JOB_SLOT.test(lock.path) || JOB_QUEUE.test(lock.path)) continue;
+  for (const lock of withoutStandbys(locks)) {
     for (const { sessionId } of lock.waiters) {
       if (waitsFor.get(sessionId)?.push(lock) === undefined) waitsFor.set(sessionId, [lock]);
     }

@@ -295,7 +295,7 @@ export class Inspector {
     };
   }
 
-  #toSession({ client, ephemerals, expiresInMs, ...session }: ProtoSession): SessionInfo {
+  #toSession({ client, ephemerals, expiresInMs, isLease, ...session }: ProtoSession): SessionInfo {
     const { name = '', caller = '', address = '', protocol = '', serverId = 0, connected = false } = client ?? {};
     return {
       ...fieldsOf(session),
@@ -304,6 +304,7 @@ export class Inspector {
       expiresInMs,
       // Clients of zkl send four heartbeats per timeout, and those of ZooKeeper three.
       silent: expiresInMs !== undefined && expiresInMs < session.timeoutMs / 2,
+      ...(isLease && { isLease }),
     };
   }
 

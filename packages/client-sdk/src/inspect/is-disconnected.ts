@@ -2,7 +2,7 @@ import type { SessionClient } from './session-types.js';
 
 /**
  * Whether a session's client has lost its connection. A lease of `LockService` never has a stream,
- * and therefore no client name. It is healthy until it is silent.
+ * and therefore no client name.
  */
 export function isDisconnected(client: SessionClient | undefined): boolean {
   return client?.connected === false && !(client.protocol === 'zkl' && client.name === '');

@@ -28,8 +28,13 @@ export interface SessionInfo {
   readonly expiresInMs: number | undefined;
   /** The leader rejects the session's heartbeats, so it will expire. */
   readonly ending: boolean;
-  /** The client has missed a heartbeat: less than half of the session timeout is left. */
+  /** Less than half of the timeout is left. Unless it is a lease, a heartbeat is missing. */
   readonly silent: boolean;
+  /**
+   * Set for a lease, which is healthy until it expires. Only the server that granted it knows this,
+   * until it restarts, and only after release 0.11.
+   */
+  readonly isLease?: true;
 }
 
 /** Options of {@link Inspector.listSessions}. */

@@ -93,6 +93,7 @@ const registry = /*@__PURE__*/ describeOutline({
       deadlocks: [8,"Deadlock","repeated"],
       fullQuotas: [9,"FullQuota","repeated"],
       isPartial: 8,
+      longestWait: "LockWait",
     },
     DescribeZnodeRequest: {
       path: 9,
@@ -195,6 +196,7 @@ const registry = /*@__PURE__*/ describeOutline({
       client: "SessionClient",
       expiresInMs: [6,13,"optional"],
       ending: 8,
+      isLease: 8,
     },
     ServerClients: {
       serverId: 13,
@@ -231,6 +233,11 @@ const registry = /*@__PURE__*/ describeOutline({
       countHard: [5,1,"optional"],
       bytesSoft: [6,1,"optional"],
       bytesHard: [7,1,"optional"],
+    },
+    LockWait: {
+      path: 9,
+      waitedMs: 1,
+      waiterCount: 13,
     },
     ZnodeAttributes: {
       path: 9,
@@ -307,6 +314,10 @@ const registry = /*@__PURE__*/ describeOutline({
       authorityExpiresAtMs: 1,
       refusals: [8,"Refusal","repeated"],
       lags: [9,"LastingLag","repeated"],
+      freeInodes: 1,
+      inodes: 1,
+      loopStalls: "LoopStalls",
+      refusedCredentials: "RefusedCredentials",
     },
     LevelMember: {
       serverId: 13,
@@ -393,6 +404,15 @@ const registry = /*@__PURE__*/ describeOutline({
       serverId: 13,
       lagBytes: 1,
     },
+    LoopStalls: {
+      blockedMs: 1,
+      longestMs: 1,
+    },
+    RefusedCredentials: {
+      count: 1,
+      lastAddress: 9,
+      lastAgoMs: 1,
+    },
   },
   services: {
     InspectService: {
@@ -476,6 +496,8 @@ export type Deadlock = full.Deadlock;
 export const DeadlockSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.Deadlock") as typeof full.DeadlockSchema;
 export type FullQuota = full.FullQuota;
 export const FullQuotaSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.FullQuota") as typeof full.FullQuotaSchema;
+export type LockWait = full.LockWait;
+export const LockWaitSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.LockWait") as typeof full.LockWaitSchema;
 export type ZnodeAttributes = full.ZnodeAttributes;
 export const ZnodeAttributesSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.ZnodeAttributes") as typeof full.ZnodeAttributesSchema;
 export type PastChange = full.PastChange;
@@ -510,4 +532,8 @@ export type Refusal = full.Refusal;
 export const RefusalSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.Refusal") as typeof full.RefusalSchema;
 export type LastingLag = full.LastingLag;
 export const LastingLagSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.LastingLag") as typeof full.LastingLagSchema;
+export type LoopStalls = full.LoopStalls;
+export const LoopStallsSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.LoopStalls") as typeof full.LoopStallsSchema;
+export type RefusedCredentials = full.RefusedCredentials;
+export const RefusedCredentialsSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.RefusedCredentials") as typeof full.RefusedCredentialsSchema;
 export const InspectService = /*@__PURE__*/ registry.getService("zkl.v1.InspectService") as typeof full.InspectService;

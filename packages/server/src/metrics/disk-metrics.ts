@@ -1,3 +1,4 @@
+import type { StatsFs } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import { Gauge, type Registry } from 'prom-client';
 
@@ -5,6 +6,9 @@ import { Gauge, type Registry } from 'prom-client';
 export interface DiskSpace {
   readonly freeBytes: number;
   readonly sizeBytes: number;
+  /** Both are 0 if the file system has no limit on inodes. */
+  readonly freeInodes: number;
+  readonly inodes: number;
 }
 
 /**
@@ -13,13 +17,25 @@ export interface DiskSpace {
  */
 const WAIT_MS = 1_000;
 
-/**
- * Measures the file system that contains `folder`. Free space excludes the blocks reserved for
- * root.
- */
+/** Measures the file system that contains `folder`. */
 export async function diskSpaceOf(folder: string): Promise<DiskSpace> {
-  const { bavail, blocks, bsize } = await statfs(folder);
-  return { freeBytes: bavail * bsize, sizeBytes: blocks * bsize };
+  return toDiskSpace(await statfs(folder));
+}
+
+/**
+ * Counts as `df` does for its percentage: the blocks reserved for root are neither used nor free.
+ * Their unit is `frsize`, which older releases of Node.js lack. It rarely differs from `bsize`.
+ */
+export function toDiskSpace(stats: Omit<StatsFs, 'type' | 'frsize'> & { readonly frsize?: number }): DiskSpace {
+  const { blocks, bfree, bavail, bsize, frsize, files, ffree } = stats;
+  const blockBytes = frsize || bsize;
+  return {
+    freeBytes: bavail * blockBytes,
+    sizeBytes: (blocks - bfree + bavail) * blockBytes,
+    // Some network file systems report more free inodes than they have.
+    freeInodes: Math.min(ffree, files),
+    inodes: files,
+  };
 }
 
 /** Registers the disk space metrics. They have no value if `statfs` fails or times out. */
@@ -49,5 +65,15 @@ export function addDiskMetrics(registry: Registry, measure: () => Promise<DiskSp
     });
   };
   gauge('zkl_disk_free_bytes', 'Free space on the file system of the data directory.', 'freeBytes');
-  gauge('zkl_disk_size_bytes', 'Size of the file system of the data directory.', 'sizeBytes');
+  gauge(
+    'zkl_disk_size_bytes',
+    'Size of the file system of the data directory, without the blocks reserved for root.',
+    'sizeBytes',
+  );
+  gauge('zkl_disk_free_inodes', 'Free inodes on the file system of the data directory.', 'freeInodes');
+  gauge(
+    'zkl_disk_inodes',
+    'All inodes of the file system of the data directory, or 0 if it has no limit on them.',
+    'inodes',
+  );
 }

@@ -1,4 +1,4 @@
-import { compareZxid, joinOperations, type Block, type RefusalReason, type Zxid } from '@zkl/consensus';
+import { compareZxid, joinOperations, systemClock, type Block, type RefusalReason, type Zxid } from '@zkl/consensus';
 import { MemoryLogStore } from '@zkl/consensus/memory';
 import { encodeCommand, type Command, type CommandTags, type Result } from '@zkl/wire';
 import { silentLogger, type Logger } from '../base/logger.js';
@@ -9,6 +9,7 @@ import type { ServerBounds } from '../coordination/server-bounds.js';
 import { secretHashOf } from '../coordination/session/session-access.js';
 import type { Propose } from '../coordination/session/session-endings.js';
 import { OperationCounts } from '../coordination/stream/operation-counts.js';
+import { LoopStalls } from '../metrics/loop-stalls.js';
 import { resolveOptions } from '../options/resolve-options.js';
 import type { Replica } from '../replica/replica.js';
 import type { RunContext } from '../server-context.js';
@@ -61,6 +62,7 @@ export class TestCoordination {
       ...common,
       logStore: new MemoryLogStore(),
       dependencies: {},
+      loopStalls: new LoopStalls(systemClock),
       accessControl: { status: { enforced: false } },
       stateMemory: { verdict: 'unknown' },
       announcement: { isSettled: false },

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Client } from '@zkl/client-sdk';
-import { notCheckedOf, PROBLEMS, problemsOf, type ProblemName } from '@zkl/client-sdk/internal/problems';
+import { notCheckedOf, observationsOf, PROBLEMS, problemsOf } from '@zkl/client-sdk/internal/problems';
 import { onAbort } from '@zkl/client-sdk/signals';
 import { CatchUpWait } from '../../status/catch-up-wait.js';
 import { readStatus } from '../../status/read-status.js';
@@ -8,20 +8,17 @@ import type { Context } from '../../framework/context.js';
 import { spellCommand, spellForScripts } from '../../framework/command-line.js';
 import { CommandError, EXIT_FAILED, EXIT_OK, UsageError } from '../../output/explain-error.js';
 import { formatProblems, formatVerdict } from '../../output/problem-list.js';
+import { formatSpan } from '../../output/session-tables.js';
 import { showRows } from './session-commands.js';
 
 /** How long the leader may scan a large tree before it responds with its previous result. */
 const SCAN_WAIT_MS = 1_000;
 const CHECK_SCAN_WAIT_MS = 10_000;
 const POLL_MS = 250;
-
-/** In the shell of a local cluster, servers are stopped on purpose, as the table shows. */
-const OF_STOPPED_SERVERS: readonly ProblemName[] = [
-  'ZklNoLeader',
-  'ZklNextLossStops',
-  'ZklServerAway',
-  'ZklNotServing',
-];
+/** Long enough for a server to restart and to fetch a large snapshot. */
+const WAIT_TIMEOUT_MS = 300_000;
+/** A longer wait says what it is for. */
+const QUIET_WAIT_MS = 3_000;
 
 /** The flags of `zkl status`. */
 export interface StatusFlags {
@@ -54,14 +51,14 @@ export async function showStatus(context: Context, flags: StatusFlags): Promise<
     signal,
     timeoutMs: isWait ? undefined : context.timeoutMs,
     scanWaitMs: isCheck ? CHECK_SCAN_WAIT_MS : output.json ? undefined : SCAN_WAIT_MS,
+    asksAgain: isCheck,
     hasDefaultEndpoints,
   });
   const isLocal = hasDefaultEndpoints && (await connection.isLocal());
-  const hidden = [...ignore, ...(isLocal && shell && !isCheck ? OF_STOPPED_SERVERS : [])];
   const isForScripts = isCheck && (output.json || !output.isTerminal);
   const spell = isForScripts ? spellForScripts : spellCommand;
   const found = problemsOf({ ...facts, isLocal }, (command) => spell(context, command));
-  const problems = found.filter(({ name }) => !hidden.includes(name));
+  const problems = found.filter(({ name }) => !ignore.includes(name));
   // Scripts count and search the lines of the summary, and a problem also names servers and roles.
   const isAside = !isCheck && !output.isTerminal;
   showRows(output, 'status', rows, isAside ? [] : problems);
@@ -73,7 +70,10 @@ export async function showStatus(context: Context, flags: StatusFlags): Promise<
       problems: problems.map((each) => ({ ...each })),
       notChecked: notChecked.map((each) => ({ ...each })),
     };
-    output.answer({ command: 'status', ...lists, ignored }, () =>
+    const notes = observationsOf(facts, formatSpan);
+    // They go to standard error, because a healthy cluster can have them too.
+    if (notes.length > 0) output.note(['', ...notes].join('\n'));
+    output.answer({ command: 'status', ...lists, ignored, ...(notes.length > 0 && { notes }) }, () =>
       formatVerdict(problems, ignored, notChecked, output.style),
     );
   }
@@ -87,8 +87,8 @@ export async function showStatus(context: Context, flags: StatusFlags): Promise<
   return isCheck && (problems.length > 0 || isIncomplete) ? EXIT_FAILED : EXIT_OK;
 }
 
-async function waitUntilCaughtUp({ connection, signal: interrupt, timeoutMs: own }: Context): Promise<void> {
-  const timeoutMs = own ?? connection.settings.timeoutMs;
+async function waitUntilCaughtUp(context: Context): Promise<void> {
+  const { connection, output, signal: interrupt, timeoutMs = WAIT_TIMEOUT_MS } = context;
   const hasDefaultEndpoints = connection.settings.endpoints === undefined;
   const end = new AbortController();
   const { signal } = end;
@@ -96,6 +96,7 @@ async function waitUntilCaughtUp({ connection, signal: interrupt, timeoutMs: own
   const stopListening = onAbort(interrupt, () => end.abort(interrupt.reason));
   const wait = new CatchUpWait();
   let awaited = 'all servers to respond';
+  const notice = setTimeout(() => output.noteOnTerminal(`waiting for ${awaited}`), QUIET_WAIT_MS);
   // Without endpoints, there is no client until a server of the local cluster or the default runs.
   const connect = (): Promise<Client | undefined> =>
     connection.client().catch((error: unknown) => {
@@ -123,6 +124,7 @@ async function waitUntilCaughtUp({ connection, signal: interrupt, timeoutMs: own
     );
   } finally {
     clearTimeout(timer);
+    clearTimeout(notice);
     stopListening();
   }
 }

@@ -7,7 +7,7 @@ const statusOptions = [
     summary: 'leave out these problems, separated by commas',
     parse: (text: string, previous: unknown): string[] => [...((previous as string[] | undefined) ?? []), text],
   },
-  { flags: '--wait', summary: 'first wait until every member serves and has caught up; fail after --timeout' },
+  { flags: '--wait', summary: 'first wait until every member serves and has caught up, for up to 5 min or --timeout' },
 ] as const satisfies readonly OptionSpec[];
 
 export const statusCommand: CommandSpec = defineCommand({
@@ -23,7 +23,7 @@ export const statusCommand: CommandSpec = defineCommand({
     'Without --check and --wait, the exit code is 0 if any server responds, even if there is no ' +
     'leader, and 1 if none does. With --json, --check adds one line with the problems. In a ' +
     'rolling restart, use --wait before you stop the next server.',
-  examples: ['status', 'status --check --ignore ZklLevelBehind', 'status --wait --timeout 300000'],
+  examples: ['status', 'status --check --ignore ZklLevelBehind', 'status --wait'],
   options: statusOptions,
   // Loaded on demand, so that the other commands do not pay for the rules and their texts.
   run: async (context, _, options) => (await import('./show-status.js')).showStatus(context, options),

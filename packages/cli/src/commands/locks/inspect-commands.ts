@@ -52,8 +52,9 @@ export const inspectCommands: readonly CommandSpec[] = [
     teaches:
       'Lists the locks, read-write locks, semaphores and leader elections of the SDK, Curator and ' +
       'kazoo, which it recognizes by the names of their ephemeral znodes, and the holders of the ' +
-      'redlock adapter. It warns if kinds that ignore each other share a path. A holder is silent if it ' +
-      'has missed a heartbeat. Client names and addresses need the right observe. To free a lock, ' +
+      'redlock adapter. Locks with waiters come first, except with --json. It warns if kinds that ' +
+      'ignore each other share a path. A holder is silent if it has missed a heartbeat; a lease ' +
+      'sends none. Client names and addresses need the right observe. To free a lock, ' +
       "end its holder's session with `zkl sessions end ID`: deleting the holder's znode lets the next " +
       'waiter start while the holder may still be running. This command needs no quorum.',
     examples: ['locks', 'locks /locks --contended'],
@@ -100,18 +101,25 @@ async function locks(
 ): Promise<void> {
   const { output } = context;
   const inspector = await inspectorOf(context);
-  const filter = { contended: options.contended === true, entriesMax: options.entries };
-  const { items, more } = await collect<LockInfo>(options, 200, async (page) => {
-    const { locks: found, next } = await inspector.listLocks(path, { ...callOptions(context), ...filter, ...page });
-    return [found, next];
-  });
+  const list = (contended: boolean): Promise<{ items: LockInfo[]; more: boolean }> =>
+    collect<LockInfo>(options, 200, async (page) => {
+      const filter = { contended, entriesMax: options.entries };
+      const { locks: found, next } = await inspector.listLocks(path, { ...callOptions(context), ...filter, ...page });
+      return [found, next];
+    });
+  const { contended = false } = options;
+  const { items: byPath, more } = await list(contended);
+  // Scripts rely on the order by path. People need the locks with waiters, even beyond the limit.
+  const beyond = more && !contended && !output.json ? (await list(true)).items : [];
+  const items = output.json ? byPath : contendedFirst([...byPath, ...beyond]).slice(0, byPath.length);
   const deadlocks = findDeadlocks(items).map((group) => group.map((lock) => lock.path));
   if (output.json) for (const lock of items) output.answer({ command: 'locks', ...jsonLock(lock) }, () => '');
   await answerReport(context, { command: 'locks', locks: items.length, more, deadlocks }, () => {
-    if (items.length === 0) return `no ${filter.contended ? 'contended ' : ''}locks at or below ${showName(path)}`;
+    if (items.length === 0) return `no ${contended ? 'contended ' : ''}locks at or below ${showName(path)}`;
+    const count = countOf(items.length, 'lock', 'locks');
     return [
       formatLocks(items, output.style, output.columns),
-      `${countOf(items.length, 'lock', 'locks')}${more ? '; there may be more: see --limit' : ''}`,
+      more ? output.style.warn(`stopped at ${count}; there may be more: see --limit`) : count,
       ...items.flatMap((lock) => {
         const note = conflictNote(lock);
         return note === undefined ? [] : output.style.bad(`${showName(lock.path)}: ${note}`);
@@ -126,6 +134,12 @@ async function locks(
         : []),
     ].join('\n');
   });
+}
+
+/** Of a lock that is listed twice, the later state is kept. */
+function contendedFirst(locks: readonly LockInfo[]): LockInfo[] {
+  const distinct = [...new Map(locks.map((lock) => [lock.path, lock])).values()];
+  return distinct.sort((a, b) => Math.sign(b.waiterCount) - Math.sign(a.waiterCount));
 }
 
 async function sessions(context: Context, options: OptionValues<[ReturnType<typeof limitOption>]>): Promise<void> {

@@ -26,7 +26,7 @@ export const PROBLEMS = {
     'Start every server that is down, with its data: a majority then repairs the server that differs. If the problem lasts with all servers up, keep copies of all data directories, and report a bug.',
   ),
   ZklWritesRefused: critical(
-    'Free some space on the disk of the data directory, more than limits.logSegmentBytes (16 MiB by default), or enlarge it. The server then recovers by itself. Never delete log segments or snapshots.',
+    'Free some space on the disk of the data directory, more than limits.logSegmentBytes (16 MiB by default), or enlarge it. The server then recovers by itself. Never delete log segments or snapshots. If df shows free space, the inodes (df -i) or a quota are used up.',
   ),
   ZklDiskHangs: critical(
     'Check the volume of the data directory and the kernel log of that machine. The server recovers by itself once the write ends. If the disk has failed, replace it, and start the server with an empty data directory while the others serve.',
@@ -41,15 +41,24 @@ export const PROBLEMS = {
   ZklDiskFillsUp: warning(
     'Free some space on the disk of the data directory by moving other files away, or enlarge it. Never delete log segments or snapshots.',
   ),
+  ZklInodesRunOut: warning(
+    'Move files of other programs off the disk of the data directory, or enlarge it: df -i shows its inodes. Never delete log segments or snapshots.',
+  ),
   ZklMemoryFillsUp: warning(
     'Find the largest subtrees with `zkl du /`, and delete what is not needed. Or give all servers more memory, and raise limits.dataBytesMax if it is set.',
   ),
   ZklFollowerLags: warning(
     'Check the disk of that server, its CPU load and its network to the leader, or write less. It catches up by itself.',
   ),
+  ZklLeaderChanges: warning(
+    'Read the reason of the event not_serving in the logs. Fix stalls and packet loss, or raise timing.electionTimeoutMs.',
+  ),
+  ZklOverloaded: warning(
+    'Raise the CPU limit, stop swapping, or find the load with `zkl clients` and in zkl_operations_total.',
+  ),
   ZklClockSkew: warning('Synchronize the clocks of all servers, for example with NTP. No restart is needed.'),
   ZklCertificateEnds: warning(
-    'Renew the certificate, and replace its files: the server reloads them within 10 s. For a certificate that zkl issued, see `zkl help cert server`. If a CA expires, replace that CA.',
+    'Renew the certificate, and replace its files: the server reloads them within 10 s. If zkl issued it, run `zkl cert cluster --renew` in the directory where you created it, or for the certificate of a single server see `zkl help cert server`. If a CA expires, replace that CA.',
   ),
   ZklReloadFailed: warning(
     'Correct the files that the event reload_failed in the log of that server names. It reloads them within 10 s. Do not restart it before that, because it may not start.',
@@ -61,7 +70,7 @@ export const PROBLEMS = {
     'Give all servers the same auth.policyFile. A server reloads that file within 10 s, and one that runs without a policy needs a restart.',
   ),
   ZklMayBootstrap: warning(
-    'Set initialClusterState to existing on every server (--initial-cluster-state existing, ZKL_INITIAL_CLUSTER_STATE=existing, or bootstrap: false with Helm). Restart them one at a time, and run `zkl status --wait --timeout 300000` before each restart.',
+    'Set initialClusterState to existing on every server (--initial-cluster-state existing, ZKL_INITIAL_CLUSTER_STATE=existing, or bootstrap: false with Helm). Restart them one at a time, and run `zkl status --wait` before each restart.',
   ),
   ZklLevelBehind: warning(
     'Upgrade the servers that run an earlier release. Once you will not roll back, run `zkl level --now`.',

@@ -9,6 +9,8 @@ export interface MemberFacts extends Pick<
   'serverId' | 'address' | 'role' | 'health' | 'absence' | 'joining'
 > {
   readonly status: ServerStatus | undefined;
+  /** It runs, but has refused the request for its status with `TOO_MANY_CONNECTIONS`. */
+  readonly isAtConnectionLimit?: boolean;
 }
 
 /** The members and their leader, which is all that the state of the quorum depends on. */
@@ -28,6 +30,8 @@ export interface ServerReport {
   readonly dataBytesMax: number;
   /** Undefined before release 0.11. */
   readonly diagnostics: Diagnostics | undefined;
+  /** Why it has lost its leadership, for each recent time, oldest first. */
+  readonly lostLeaderships: readonly string[];
 }
 
 /** The problems in the data, with paths as the client sees them. */

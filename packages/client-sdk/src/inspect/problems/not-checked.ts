@@ -1,5 +1,6 @@
 import { PROBLEMS, type ProblemName } from './catalog.js';
 import type { ClusterFacts } from './facts.js';
+import { isLeaderUnknown } from './quorum.js';
 
 /** Problems that the facts could not show, wholly or on some servers. */
 export interface NotChecked {
@@ -21,20 +22,27 @@ const OF_STATUS: readonly ProblemName[] = [
   'ZklOpenToEverybody',
   'ZklPoliciesDiffer',
 ];
+const AFTER_RELEASE_0_11: readonly ProblemName[] = ['ZklInodesRunOut', 'ZklOverloaded'];
 const OF_DIAGNOSTICS: readonly ProblemName[] = [
   'ZklDiskHangs',
   'ZklDiskFillsUp',
   'ZklFollowerLags',
   'ZklMayBootstrap',
   'ZklClientLimited',
+  ...AFTER_RELEASE_0_11,
 ];
 const OF_JOBS: readonly ProblemName[] = ['ZklJobFailed', 'ZklJobUnhealthy'];
 
 /** What `problemsOf` cannot tell from these facts, so that its silence is not taken for health. */
-export function notCheckedOf({ members, reports, level, data, separateClusters }: ClusterFacts): NotChecked[] {
+export function notCheckedOf(facts: ClusterFacts): NotChecked[] {
+  const { members, reports, level, data, separateClusters } = facts;
   const all = Object.keys(PROBLEMS) as ProblemName[];
   if (separateClusters !== undefined)
     return [{ names: all.filter((name) => name !== 'ZklSeparateClusters'), reason: 'there is more than one cluster' }];
+  if (isLeaderUnknown(facts)) {
+    const names = all.filter((name) => name !== 'ZklClientLimited');
+    return [{ names, reason: 'a majority of the servers refuses the connection', failed: true }];
+  }
   if (members.every(({ status }) => status === undefined))
     return [{ names: all.filter((name) => name !== 'ZklNoLeader'), reason: 'no server responds' }];
   const gaps: NotChecked[] = [];
@@ -46,12 +54,12 @@ export function notCheckedOf({ members, reports, level, data, separateClusters }
   const reportOf = (id: number): ClusterFacts['reports'][number] | undefined =>
     reports.find(({ serverId }) => serverId === id);
   addServers(
-    [...OF_STATUS, ...OF_DIAGNOSTICS],
+    [...OF_STATUS, ...OF_DIAGNOSTICS, 'ZklLeaderChanges'],
     'no status from',
     idsOf(({ status }) => status === undefined),
   );
   addServers(
-    [...OF_DIAGNOSTICS, 'ZklMemoryFillsUp'],
+    [...OF_DIAGNOSTICS, 'ZklMemoryFillsUp', 'ZklLeaderChanges', 'ZklCertificateEnds'],
     'no report in time from',
     idsOf(({ serverId, status }) => status !== undefined && reportOf(serverId) === undefined),
   );
@@ -61,13 +69,20 @@ export function notCheckedOf({ members, reports, level, data, separateClusters }
     idsOf(({ serverId }) => reportOf(serverId) !== undefined && reportOf(serverId)?.diagnostics === undefined),
   );
   addServers(
+    AFTER_RELEASE_0_11,
+    'release 0.11 on',
+    idsOf(
+      ({ serverId }) => reportOf(serverId)?.diagnostics !== undefined && !reportOf(serverId)?.diagnostics?.loopStalls,
+    ),
+  );
+  addServers(
     ['ZklClockSkew'],
     'release 0.6 or earlier on',
     idsOf(({ status }) => status !== undefined && status.clock === undefined),
   );
   addServers(
-    ['ZklDiskFillsUp'],
-    'no disk space from',
+    ['ZklDiskFillsUp', 'ZklInodesRunOut'],
+    'the disk was not measured on',
     idsOf(({ serverId }) => reportOf(serverId)?.diagnostics?.diskSizeBytes === 0),
   );
   // Servers of release 0.2 and earlier have no overview.

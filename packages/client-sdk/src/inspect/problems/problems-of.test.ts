@@ -4,6 +4,7 @@ import { expect, it } from 'vitest';
 import type { ClusterLevel, ServerStatus } from '../../base/api/cluster-results.js';
 import type { ClusterFacts, MemberFacts } from './facts.js';
 import { notCheckedOf } from './not-checked.js';
+import { observationsOf } from './observations.js';
 import { problemsOf } from './problems-of.js';
 
 const GIB = 2 ** 30;
@@ -22,9 +23,16 @@ function down(serverId: number, role?: MemberFacts['role']): MemberFacts {
   return { ...up(serverId, role), status: undefined, absence: 'noResponse', health };
 }
 
-function reportsOf(fields: MessageInitShape<typeof DiagnosticsSchema> = {}): ClusterFacts['reports'] {
-  const diagnostics = create(DiagnosticsSchema, { diskFreeBytes: GIB, diskSizeBytes: GIB, ...fields });
-  return [{ serverId: 1, dataBytes: 1, dataBytesMax: 0, diagnostics }];
+const full = (serverId: number): MemberFacts => ({ ...down(serverId), isAtConnectionLimit: true });
+
+function reportsOf(
+  fields: Omit<MessageInitShape<typeof DiagnosticsSchema>, '$typeName'> = {},
+  lost = 0,
+): ClusterFacts['reports'] {
+  const diagnostics = create(DiagnosticsSchema, { diskFreeBytes: GIB, diskSizeBytes: GIB, loopStalls: {}, ...fields });
+  return [
+    { serverId: 1, dataBytes: 1, dataBytesMax: 0, diagnostics, lostLeaderships: Array<string>(lost).fill('why') },
+  ];
 }
 
 function levelOf(maxima: readonly number[], plan = 'wait'): ClusterLevel {
@@ -70,6 +78,23 @@ it.each<[string, Partial<ClusterFacts>, string[]]>([
     [],
   ],
   ['a disk that was not measured', { reports: reportsOf({ diskFreeBytes: 0, diskSizeBytes: 0 }) }, []],
+  ['no inodes left', { reports: reportsOf({ freeInodes: 0, inodes: 200 }) }, ['ZklInodesRunOut']],
+  ['a small share of many inodes', { reports: reportsOf({ freeInodes: 1e6, inodes: 1e8 }) }, []],
+  ['few inodes, most of them free', { reports: reportsOf({ freeInodes: 150, inodes: 200 }) }, []],
+  ['a few long writes', { reports: reportsOf({ loopStalls: { blockedMs: 3_000, longestMs: 20_000 } }) }, []],
+  ['a blocked event loop', { reports: reportsOf({ loopStalls: { blockedMs: 9_000 } }) }, ['ZklOverloaded']],
+  ['three elections', { reports: reportsOf({}, 3) }, []],
+  ['four elections', { reports: reportsOf({}, 4) }, ['ZklLeaderChanges']],
+  [
+    'a majority at its limit on connections',
+    { members: [full(1), full(2), down(3)], leaderId: 0 },
+    ['ZklClientLimited', 'ZklClientLimited'],
+  ],
+  [
+    'a minority at that limit, which cannot have a leader',
+    { members: [full(1), up(2), down(3)], leaderId: 0 },
+    ['ZklNoLeader', 'ZklClientLimited'],
+  ],
   ['a CA that expires', { reports: reportsOf({ authorityExpiresAtMs: 86_400_000 }) }, ['ZklCertificateEnds']],
 ])('%s', (_, fields, names) => {
   expect(problemsOf(factsOf(fields)).map(({ name }) => name)).toEqual(names);
@@ -91,6 +116,8 @@ it('says what it could not check', () => {
     'no status from server 3',
     'no report in time from server 2',
   ]);
+  expect(reasonsOf({ reports: reportsOf({ diskSizeBytes: 0 }) })).toEqual(['the disk was not measured on server 1']);
+  expect(reasonsOf({ reports: reportsOf({ loopStalls: undefined }) })).toEqual(['release 0.11 on server 1']);
   expect(reasonsOf({ data: dataOf({ jobsChecked: false, locksChecked: false, isPartial: true }) })).toHaveLength(3);
 });
 
@@ -101,11 +128,25 @@ it('tells a check that has failed from one that a release or a right prevents', 
     { reports: [] },
     { data: 'the request failed with THROTTLED' },
     { data: dataOf({ jobsChecked: false }) },
+    { members: [full(1)], leaderId: 0 },
   ];
-  expect(failures.map(hasFailed)).toEqual([true, true, true]);
+  expect(failures.map(hasFailed)).toEqual([true, true, true, true]);
   const hidden = [
     { data: 'the server that was asked runs release 0.10 or earlier' },
     { data: dataOf({ isPartial: true }) },
   ];
   expect(hidden.map(hasFailed)).toEqual([false, false]);
+});
+
+it('mentions a long wait and refused credentials, which are no problems', () => {
+  const facts = factsOf({
+    data: dataOf({ longestWait: { path: '/a\u202e', waitedMs: 20_000, waiterCount: 8 } }),
+    reports: reportsOf({ refusedCredentials: { count: 30, lastAddress: '10.0.0.7', lastAgoMs: 5 } }),
+  });
+  expect(problemsOf(facts)).toEqual([]);
+  expect(observationsOf(facts, (ms) => `${ms} ms`)).toEqual([
+    'the longest wait for a lock is 20000 ms, at /a\\u{202e}, which has 8 waiters',
+    'server 1 has refused credentials 30 times in 10 minutes, last 5 ms ago from 10.0.0.7',
+  ]);
+  expect(observationsOf(factsOf(), String)).toEqual([]);
 });

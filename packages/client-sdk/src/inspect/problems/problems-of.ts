@@ -8,7 +8,7 @@ import { shellWord } from '../shell-word.js';
 import { pageOf, PROBLEMS, type ProblemName, type Severity } from './catalog.js';
 import { dataSizeOf } from './data-size.js';
 import type { ClusterFacts, DataFacts, MemberFacts, ServerReport } from './facts.js';
-import { isServing, majorityOf, memberStateOf, spareVotersOf } from './quorum.js';
+import { isLeaderUnknown, isServing, majorityOf, memberStateOf, spareVotersOf } from './quorum.js';
 import { THRESHOLDS } from './thresholds.js';
 
 /** Something that needs an operator. Its texts have no control characters. */
@@ -74,7 +74,8 @@ function findAll(facts: ClusterFacts): Found[] {
   const findings = [...servingFindings(statuses), ...clockFindings(statuses), ...securityFindings(statuses, nowMs)];
   return [
     ...findings.flatMap(({ name, servers, note: [message] }) => (name ? { name, servers, message } : [])),
-    ...(facts.leaderId === 0 ? noLeader(facts) : missingMembers(facts)),
+    ...(isLeaderUnknown(facts) ? [] : facts.leaderId === 0 ? noLeader(facts) : missingMembers(facts)),
+    ...connectionLimits(facts.members),
     ...(facts.formerMembers ?? []).map((id): Found => ({
       name: 'ZklNotServing',
       servers: [id],
@@ -84,6 +85,7 @@ function findAll(facts: ClusterFacts): Found[] {
     ...facts.reports.flatMap(({ serverId, diagnostics }) =>
       diagnostics ? ofServer(serverId, diagnostics, nowMs) : [],
     ),
+    ...leaderChanges(facts.reports),
     ...dataSize(facts.reports),
     ...bootstrap(facts.reports),
     ...levelBehind(facts),
@@ -106,6 +108,19 @@ function noLeader({ members, isLocal }: ClusterFacts): Found[] {
       remedy: isLocal && absent.length > 0 ? 'Start the servers that are down with `zkl cluster restart`.' : undefined,
     },
   ];
+}
+
+/** `zkl clients`, which the usual remedy names, would be refused too. */
+function connectionLimits(members: readonly MemberFacts[]): Found[] {
+  return members
+    .filter(({ status, isAtConnectionLimit }) => status === undefined && isAtConnectionLimit)
+    .map((member) => ({
+      name: 'ZklClientLimited',
+      servers: member.serverId === 0 ? [] : [member.serverId],
+      message: `${located(member)} runs, but refuses this client, having reached a limit on connections`,
+      remedy:
+        'The event client_limited in its log names who holds the most connections: stop or fix that application. If the load is intended, raise limits.connectionsMax or limits.connectionsPerAddressMax.',
+    }));
 }
 
 function missingMembers(facts: ClusterFacts): Found[] {
@@ -154,8 +169,15 @@ function ofServer(serverId: number, diagnostics: Diagnostics, nowMs: number): Fo
     void found.push({ name, servers: [id], message: `server ${id}: ${text}` });
   const hasEnough = diagnostics.isForDevelopment && free > DEVELOPMENT_FREE_BYTES_MIN;
   if (free < size * THRESHOLDS.diskFreeShareMin && !hasEnough) {
-    const percent = Math.floor(100 * (1 - free / size));
+    const percent = Math.ceil((100 * (size - free)) / size);
     add('ZklDiskFillsUp', `the disk of its data directory is ${percent} % full, with ${bytes(free)} free`);
+  }
+  const { freeInodes, inodes, loopStalls } = diagnostics;
+  if (freeInodes < Math.min(inodes * THRESHOLDS.diskFreeShareMin, THRESHOLDS.freeInodesMin))
+    add('ZklInodesRunOut', `the disk of its data directory has ${freeInodes} of ${inodes} inodes left`);
+  if (loopStalls !== undefined && loopStalls.blockedMs > THRESHOLDS.blockedMsMax) {
+    const [total, longest] = [Math.round(loopStalls.blockedMs / 1e3), Math.round(loopStalls.longestMs)];
+    add('ZklOverloaded', `its event loop was blocked for ${total} of the last 30 s, up to ${longest} ms at a time`);
   }
   if (pendingWriteMs > THRESHOLDS.pendingWriteMsMax)
     add(
@@ -171,6 +193,16 @@ function ofServer(serverId: number, diagnostics: Diagnostics, nowMs: number): Fo
   for (const { serverId: id, lagBytes } of diagnostics.lags)
     if (lagBytes > THRESHOLDS.lagBytesMax) add('ZklFollowerLags', `it lags ${bytes(lagBytes)} behind the leader`, id);
   return found;
+}
+
+function leaderChanges(reports: readonly ServerReport[]): Found[] {
+  const reasons = reports.flatMap(({ lostLeaderships }) => lostLeaderships);
+  if (reasons.length <= THRESHOLDS.leaderChangesMax) return [];
+  const servers = reports.flatMap(({ serverId, lostLeaderships }) => (lostLeaderships.length > 0 ? serverId : []));
+  servers.sort((a, b) => a - b);
+  const why = [...new Set(reasons)].join('; ');
+  const message = `${reasons.length} elections in 10 minutes, because ${named(servers)} lost the leadership: ${why}`;
+  return [{ name: 'ZklLeaderChanges', servers, message }];
 }
 
 function dataSize(reports: readonly ServerReport[]): Found[] {

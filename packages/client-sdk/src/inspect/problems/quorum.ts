@@ -56,3 +56,13 @@ export function spareVotersOf({ members, leaderId, failuresTolerated }: QuorumFa
   const serving = voters.filter((member) => isServing(memberStateOf(member, leaderId)));
   return Math.min(failuresTolerated ?? Infinity, serving.length - majorityOf(voters.length));
 }
+
+/**
+ * Whether the voters that refuse this client's connection could have a leader among themselves. No
+ * server that responds names one, but that says nothing about them.
+ */
+export function isLeaderUnknown({ members, leaderId }: QuorumFacts): boolean {
+  const voters = members.filter(({ role }) => role === 'voter');
+  const refusing = voters.filter(({ status, isAtConnectionLimit }) => status === undefined && isAtConnectionLimit);
+  return leaderId === 0 && refusing.length >= majorityOf(voters.length);
+}

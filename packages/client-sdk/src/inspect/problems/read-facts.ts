@@ -6,6 +6,7 @@ import type { Caller } from '../../engine/caller.js';
 import type { Overview } from '../overview-types.js';
 import { toOverview } from '../overview.js';
 import type { DataFacts, ServerReport } from './facts.js';
+import { lostLeadershipsOf } from './lost-leaderships.js';
 import { REQUEST_FAILED } from './not-checked.js';
 
 const { overview, checkData } = InspectService.method;
@@ -25,11 +26,12 @@ export function readOverview(client: Client, { address, ...options }: ReadFactsO
   const { clusterAccess: access } = callerOf(client);
   const result = (reply: OverviewResponse): FullOverview => ({
     ...toOverview(reply),
-    reports: reply.reports.map(({ status, dataBytes, dataBytesMax, diagnostics }) => ({
+    reports: reply.reports.map(({ status, dataBytes, dataBytesMax, diagnostics, roleChanges }) => ({
       serverId: status?.serverId ?? 0,
       dataBytes: Number(dataBytes),
       dataBytesMax: Number(dataBytesMax),
       diagnostics,
+      lostLeaderships: lostLeadershipsOf(roleChanges, status?.nowMs || reply.nowMs),
     })),
   });
   const question = { method: overview, isNew: true, result };
@@ -55,6 +57,7 @@ export async function readDataFacts(
     failedJobs: reply.failedJobs.map(unrooted),
     unhealthyJobs: reply.unhealthyJobs.map(unrooted),
     fullQuotas: reply.fullQuotas.map(unrooted),
+    longestWait: reply.longestWait && unrooted(reply.longestWait),
     deadlocks: reply.deadlocks.map((each) => ({ ...each, paths: each.paths.map((path) => caller.unrooted(path)) })),
   });
   const question = { method: checkData, isNew: true, request: () => ({ path: caller.rooted('/'), waitMs }), result };

@@ -194,7 +194,7 @@ function Holder({ entry, nowMs, onEnd }: Pick<LockItemProps, 'nowMs' | 'onEnd'> 
       <div>
         <ClientName entry={entry} />
         <small class="holder-caller">{escapeControls(session?.client?.caller ?? '')}</small>
-        {session && (session.silent || session.ending) && <SessionState session={session} />}
+        {session && (session.silent || session.ending || session.isLease) && <SessionState session={session} />}
       </div>
       <small>
         fencing token {String(token)} · requested {duration(nowMs - createdAtMs)} ago

@@ -74,3 +74,9 @@ it('limits the calls of one poll, and says that it has not examined everything',
   expect(view).toMatchObject({ rows: [], next: { cursor: '80' }, isFullyExamined: false });
   expect(server.calls).toBe(16);
 });
+
+it('takes the silence of a lease for no problem', async () => {
+  const held = lock('/lease', SILENT);
+  const holders = held.holders.map((entry) => ({ ...entry, session: { ...entry.session!, isLease: true as const } }));
+  expect(summary(await readLocks(serverOf([{ ...held, holders }]), { roots: ['/'] }))).toEqual(['/lease']);
+});

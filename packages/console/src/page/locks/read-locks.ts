@@ -1,5 +1,6 @@
 /** Reads the locks that the page shows, and puts those that need attention first. */
 import { findDeadlocks, type Inspector, type ListLocksOptions, type LockInfo } from '@zkl/client-sdk/inspect';
+import { isExpiring } from '../sessions/group-sessions.js';
 
 /** The number of rows. The partitions of a group are one row, and are read in larger pages. */
 const PAGE_SIZE = 50;
@@ -118,7 +119,7 @@ function diagnose(locks: readonly LockInfo[], nowMs: number | undefined): LockRo
     const awaited = cycles
       .get(lock)
       ?.find((other) => other !== lock && other.waiters.some((w) => isHolder(w.sessionId)));
-    const isSilent = lock.holders.some(({ session }) => session?.silent === true || session?.ending === true);
+    const isSilent = lock.holders.some(({ session }) => session !== undefined && isExpiring(session));
     const has = {
       conflict: lock.conflictingKinds !== undefined,
       deadlock: awaited !== undefined,

@@ -9,7 +9,8 @@ export interface SessionGroup {
 
 const collator = new Intl.Collator('en', { numeric: true });
 
-export const isExpiring = ({ silent, ending }: SessionInfo): boolean => silent || ending;
+/** A lease sends no heartbeats, so its silence is normal. */
+export const isExpiring = ({ silent, ending, isLease }: SessionInfo): boolean => ending || (silent && !isLease);
 
 /**
  * Groups sessions by client, with the expiring ones and their groups first. A client chooses its

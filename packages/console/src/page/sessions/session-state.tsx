@@ -1,8 +1,10 @@
 import type { SessionInfo } from '@zkl/client-sdk/inspect';
 import { duration } from '../format.js';
 
-export function SessionState({ session: { expiresInMs, ending, silent } }: { readonly session: SessionInfo }) {
+export function SessionState({ session }: { readonly session: SessionInfo }) {
+  const { expiresInMs, ending, silent, isLease } = session;
   if (expiresInMs === undefined) return <span class="session-state quiet">unknown without a leader</span>;
+  if (isLease && !ending) return <span class="session-state good">lease, {duration(expiresInMs + 999)} left</span>;
   if (!ending && !silent) return <span class="session-state good">alive</span>;
   return (
     <span class="session-state warn">

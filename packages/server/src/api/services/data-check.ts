@@ -45,13 +45,15 @@ export interface DataCheckSource {
 
 type Jobs = Record<'failed' | 'unhealthy', { path: string; message: string }[]>;
 type Deadlock = { readonly paths: string[]; readonly sessionId: bigint };
+type LockWait = { readonly path: string; readonly waitedMs: number; readonly waiterCount: number };
+type Locks = { readonly deadlocks: Deadlock[]; readonly waits: LockWait[] };
 type Findings = Omit<MessageInitShape<typeof CheckDataResponseSchema>, '$typeName' | 'header' | 'isPartial'>;
 
 /** Finds the problems in the data, for `InspectService.CheckData`. All callers share its scans. */
 export class DataCheck {
   readonly #source: DataCheckSource;
   readonly #jobs = new LatestResult(() => this.#guarded(this.#scanJobs()));
-  readonly #deadlocks = new LatestResult(() => this.#guarded(this.#scanLocks()));
+  readonly #locks = new LatestResult(() => this.#guarded(this.#scanLocks()));
 
   constructor(source: DataCheckSource) {
     this.#source = source;
@@ -59,9 +61,9 @@ export class DataCheck {
 
   /** @param isShown - Whether the caller may learn of a path. */
   async read(waitMs: number, isShown: (path: string) => boolean): Promise<Findings> {
-    const [jobs, deadlocks] = await Promise.all([
+    const [jobs, locks] = await Promise.all([
       this.#jobs.read(waitMs, AGE_MS_MAX),
-      this.#deadlocks.read(waitMs, AGE_MS_MAX),
+      this.#locks.read(waitMs, AGE_MS_MAX),
     ]);
     const hasShownPath = ({ path }: { readonly path: string }): boolean => isShown(path);
     const quotas = this.#source.state.quotasWhere((usage) => reachedLimitOf(usage) !== undefined);
@@ -71,11 +73,12 @@ export class DataCheck {
       unhealthyJobCount: jobs?.unhealthy.length ?? 0,
       failedJobs: firstOf(jobs?.failed ?? [], hasShownPath),
       unhealthyJobs: firstOf(jobs?.unhealthy ?? [], hasShownPath),
-      locksChecked: deadlocks !== undefined,
-      deadlocks: firstOf(deadlocks ?? [], ({ paths }) => paths.every(isShown)).map(({ paths, sessionId }) => ({
+      locksChecked: locks !== undefined,
+      deadlocks: firstOf(locks?.deadlocks ?? [], ({ paths }) => paths.every(isShown)).map(({ paths, sessionId }) => ({
         paths: paths.slice(0, LISTED_MAX),
         sessionId,
       })),
+      longestWait: longestOf(locks?.waits ?? [], hasShownPath),
       fullQuotas: firstOf(quotas, hasShownPath).map((usage) => ({
         path: usage.path,
         ...(usage.quota as Partial<Record<keyof Quota, number>>),
@@ -102,7 +105,7 @@ export class DataCheck {
     return scan && computed(jobs, scan.busyMs);
   }
 
-  async #scanLocks(): Promise<Computed<Deadlock[] | undefined> | undefined> {
+  async #scanLocks(): Promise<Computed<Locks | undefined> | undefined> {
     const { state, history, lockIndex, nextStep, isUsable } = this.#source;
     const [index, until] = [lockIndex(), history.end];
     const locks: ReturnType<typeof lastingPartOf>[] = [];
@@ -115,9 +118,9 @@ export class DataCheck {
       const progress = index.advance(until);
       if (progress === 'ready') {
         const page = index.list({ ...query, cursor });
-        // The candidates of two elections can wait for each other forever, and that is healthy.
+        // The candidates of an election can wait forever, and that is healthy.
         for (const lock of page.locks.filter((each) => !isElection(state, each)).map(lastingPartOf)) {
-          if (lock.holders.length === 0 || lock.waiters.length === 0) continue;
+          if (lock.waiters.length === 0) continue;
           locks.push(lock);
           entries += lock.holders.length + lock.waiters.length;
         }
@@ -126,15 +129,16 @@ export class DataCheck {
       busyMs += performance.now() - startMs;
       if (progress === 'tooLarge' || entries > LOCK_ENTRIES_MAX) return computed(undefined, busyMs);
     }
-    if (locks.length < 2) return computed([], busyMs);
-    const { findCycles } = await import('@zkl/client-sdk/internal/jobs');
+    if (locks.length === 0) return computed({ deadlocks: [], waits: [] }, busyMs);
+    const { findCycles, withoutStandbys } = await import('@zkl/client-sdk/internal/jobs');
     const startMs = performance.now();
     const deadlocks = findCycles(locks).map((cycle): Deadlock => {
       const waiting = new Set(cycle.flatMap(({ waiters }) => waiters.map(({ sessionId }) => sessionId)));
       const { sessionId } = cycle.flatMap(({ holders }) => holders).find((holder) => waiting.has(holder.sessionId))!;
       return { paths: cycle.map(({ path }) => path), sessionId };
     });
-    return computed(deadlocks, busyMs + performance.now() - startMs);
+    const waits = withoutStandbys(locks).map(({ path, waitedMs, waiterCount }) => ({ path, waitedMs, waiterCount }));
+    return computed({ deadlocks, waits }, busyMs + performance.now() - startMs);
   }
 }
 
@@ -142,18 +146,29 @@ function computed<T>(value: T, busyMs: number): Computed<T> {
   return { value, reuseMs: Math.min(AGE_MS_MAX, busyMs * REUSE_FACTOR) };
 }
 
-type Sessions = { readonly sessionId: bigint }[];
+type Sessions = { readonly path: string; readonly sessionId: bigint }[];
 
 /** A lock without the holders and waiters that came only recently. */
 function lastingPartOf(lock: {
   readonly path: string;
   readonly holders: readonly LockEntry[];
   readonly waiters: readonly LockEntry[];
-}): { path: string; holders: Sessions; waiters: Sessions } {
-  const sinceMs = Date.now() - DEADLOCK_MS;
+  readonly waiterCount: number;
+}): LockWait & { holders: Sessions; waiters: Sessions } {
+  const nowMs = Date.now();
   const sessionsOf = (entries: readonly LockEntry[]): Sessions =>
-    entries.filter(({ ctimeMs }) => ctimeMs <= sinceMs).map(({ session }) => ({ sessionId: zxidToBigint(session) }));
-  return { path: lock.path, holders: sessionsOf(lock.holders), waiters: sessionsOf(lock.waiters) };
+    entries
+      .filter(({ ctimeMs }) => nowMs - ctimeMs >= DEADLOCK_MS)
+      .map(({ path, session }) => ({ path, sessionId: zxidToBigint(session) }));
+  const { path, holders, waiters, waiterCount } = lock;
+  const waitedMs = nowMs - (waiters[0]?.ctimeMs ?? nowMs);
+  return { path, waitedMs, waiterCount, holders: sessionsOf(holders), waiters: sessionsOf(waiters) };
+}
+
+function longestOf(waits: readonly LockWait[], isShown: (wait: LockWait) => boolean): LockWait | undefined {
+  let longest: LockWait | undefined;
+  for (const wait of waits) if (wait.waitedMs > (longest?.waitedMs ?? 0) && isShown(wait)) longest = wait;
+  return longest;
 }
 
 function reachedLimitOf({

@@ -49,6 +49,7 @@ export function lockService(unary: UnaryRequests, dependencies: LockDependencies
       serve(context, request.waitMs, async (call) => {
         failIf(acquireFailure(request, call.client.permit?.callerName ?? '', dependencies));
         const outcome = await new Acquisition(call, request).run();
+        if (outcome.lease) dependencies.attachments.clients.onLease(outcome.lease.session);
         const common = {
           header: header(),
           acquired: outcome.acquired,

@@ -141,7 +141,13 @@ export class Inspection {
       const connected = this.#attachments.has(session);
       const client = known && { ...known, serverId, connected, attachment: BigInt(known.attachment) };
       return (client ?? deadline)
-        ? [create(SessionInfoSchema, { sessionId, ...deadline, ...(client && { client }) })]
+        ? [
+            create(SessionInfoSchema, {
+              sessionId,
+              ...deadline,
+              ...(client && { client, isLease: client.isLease ?? false }),
+            }),
+          ]
         : [];
     });
     if (clients === true) return { sessions, clients: this.#ownClients() };

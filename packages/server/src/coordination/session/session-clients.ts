@@ -9,6 +9,7 @@ export interface SessionClient {
   readonly address: string;
   readonly protocol: string;
   readonly attachment: number;
+  readonly isLease?: boolean;
 }
 
 const NAME_LENGTH_MAX = 128;
@@ -35,6 +36,12 @@ export class SessionClients {
     const [caller, address] = [permit?.callerName ?? '', permit?.origin.address ?? owner.address];
     const protocol = permit?.origin.isZooKeeper === true ? 'zookeeper' : 'zkl';
     if (this.get(session) === undefined) this.set(session, { name: '', caller, address, protocol, attachment: 0 });
+  }
+
+  /** Records that a session which this server has opened is a lease of `LockService`. */
+  onLease(session: Zxid): void {
+    const client = this.#entries.get(session);
+    if (client !== undefined) this.#entries.set(session, { ...client, isLease: true });
   }
 
   set(session: Zxid, client: SessionClient): void {

@@ -1,5 +1,6 @@
 import type { AuditEntry, AuditLog } from '../audit-log.js';
 import type { Logger } from '../../base/logger.js';
+import { RefusedCredentials } from './refused-credentials.js';
 
 /** The number of rejected calls for one caller and error code. */
 export interface RefusalCount {
@@ -28,6 +29,7 @@ const COUNTS_MAX = 4_096;
  * Counts and logs rejected calls, and the calls that a policy with `enforce: false` would reject.
  */
 export class Refusals {
+  readonly credentials: RefusedCredentials = new RefusedCredentials();
   readonly #audit: AuditLog;
   readonly #logger: Logger;
   readonly #counts = new Map<string, RefusalCount>();
@@ -45,6 +47,7 @@ export class Refusals {
 
   refused(refusal: Refusal): void {
     this.#countOf(refusal).refused++;
+    if (refusal.code === 'CREDENTIALS_REFUSED') this.credentials.add(refusal.from ?? '');
     this.#audit.refused(refusal);
   }
 

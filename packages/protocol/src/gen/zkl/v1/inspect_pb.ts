@@ -18,7 +18,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file zkl/v1/inspect.proto.
  */
 export const file_zkl_v1_inspect: GenFile = /*@__PURE__*/
-  fileDesc("ChR6a2wvdjEvaW5zcGVjdC5wcm90bxIGemtsLnYxIhEKD092ZXJ2aWV3UmVxdWVzdCLEAgoQT3ZlcnZpZXdSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISMAoLbWVtYmVyX2xpc3QYAiABKAsyGy56a2wudjEuTGlzdE1lbWJlcnNSZXNwb25zZRIlCgdyZXBvcnRzGAMgAygLMhQuemtsLnYxLk1lbWJlclJlcG9ydBITCgtyZW1vdmVkX2lkcxgEIAMoDRIkCgdzZWNvbmRzGAUgAygLMhMuemtsLnYxLldyaXRlU2Vjb25kEg4KBm5vd19tcxgGIAEoARIYChBjaGFuZ2VzX3NpbmNlX21zGAcgASgBEhwKBWxldmVsGAggASgLMg0uemtsLnYxLkxldmVsEiwKDm1lbWJlcl9jaGFuZ2VzGAkgAygLMhQuemtsLnYxLk1lbWJlckNoYW5nZSJwCgxNZW1iZXJDaGFuZ2USDQoFYXRfbXMYASABKAESDQoFZXBvY2gYAiABKA0SEQoJc2VydmVyX2lkGAMgASgNEiAKBHJvbGUYBCABKA4yEi56a2wudjEuTWVtYmVyUm9sZRINCgVhZGRlZBgFIAEoCCKGAgoMTWVtYmVyUmVwb3J0EiYKBnN0YXR1cxgBIAEoCzIWLnprbC52MS5TdGF0dXNSZXNwb25zZRIoCgxyb2xlX2NoYW5nZXMYAiADKAsyEi56a2wudjEuUm9sZUNoYW5nZRISCgpkYXRhX2J5dGVzGAMgASgEEhYKDmRhdGFfYnl0ZXNfbWF4GAQgASgEEjAKC21lbWJlcl9saXN0GAUgASgLMhsuemtsLnYxLkxpc3RNZW1iZXJzUmVzcG9uc2USHAoFbGV2ZWwYBiABKAsyDS56a2wudjEuTGV2ZWwSKAoLZGlhZ25vc3RpY3MYByABKAsyEy56a2wudjEuRGlhZ25vc3RpY3MikQIKC0RpYWdub3N0aWNzEhcKD2Rpc2tfZnJlZV9ieXRlcxgBIAEoARIXCg9kaXNrX3NpemVfYnl0ZXMYAiABKAESGAoQcGVuZGluZ193cml0ZV9tcxgDIAEoARIcChR1bnNhZmVfY2x1c3Rlcl9zdGF0ZRgEIAEoCRIaChJpc19mb3JfZGV2ZWxvcG1lbnQYBSABKAgSFgoOc3RhdGVfZGl2ZXJnZWQYBiABKAgSHwoXYXV0aG9yaXR5X2V4cGlyZXNfYXRfbXMYByABKAESIQoIcmVmdXNhbHMYCCADKAsyDy56a2wudjEuUmVmdXNhbBIgCgRsYWdzGAkgAygLMhIuemtsLnYxLkxhc3RpbmdMYWciOAoHUmVmdXNhbBINCgVvd25lchgBIAEoCRINCgVsaW1pdBgCIAEoCRIPCgdsYXJnZXN0GAMgASgJIjIKCkxhc3RpbmdMYWcSEQoJc2VydmVyX2lkGAEgASgNEhEKCWxhZ19ieXRlcxgCIAEoASJ6CgpSb2xlQ2hhbmdlEg0KBWF0X21zGAEgASgBEhoKBHJvbGUYAiABKA4yDC56a2wudjEuUm9sZRIPCgdzZXJ2aW5nGAMgASgIEg0KBWVwb2NoGAQgASgNEhEKCWxlYWRlcl9pZBgFIAEoDRIOCgZyZWFzb24YBiABKAkiQQoLV3JpdGVTZWNvbmQSEwoLc2Vjb25kc19hZ28YASABKA0SDgoGd3JpdGVzGAIgASgNEg0KBWVwb2NoGAMgASgNImUKE0xpc3RTZXNzaW9uc1JlcXVlc3QSEQoJcGFnZV9zaXplGAEgASgNEg4KBmN1cnNvchgCIAEoDRITCgtzZXNzaW9uX2lkcxgDIAMoBBIWCg5lcGhlbWVyYWxzX21heBgEIAEoDSKJAQoUTGlzdFNlc3Npb25zUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEiUKCHNlc3Npb25zGAIgAygLMhMuemtsLnYxLlNlc3Npb25JbmZvEhMKC25leHRfY3Vyc29yGAMgASgNEg0KBXRvdGFsGAQgASgNIscBCgtTZXNzaW9uSW5mbxISCgpzZXNzaW9uX2lkGAEgASgEEhIKCnRpbWVvdXRfbXMYAiABKA0SFwoPZXBoZW1lcmFsX2NvdW50GAMgASgNEhIKCmVwaGVtZXJhbHMYBCADKAkSJQoGY2xpZW50GAUgASgLMhUuemtsLnYxLlNlc3Npb25DbGllbnQSGgoNZXhwaXJlc19pbl9tcxgGIAEoDUgAiAEBEg4KBmVuZGluZxgHIAEoCEIQCg5fZXhwaXJlc19pbl9tcyKKAQoNU2Vzc2lvbkNsaWVudBIMCgRuYW1lGAEgASgJEg4KBmNhbGxlchgCIAEoCRIPCgdhZGRyZXNzGAMgASgJEhAKCHByb3RvY29sGAQgASgJEhEKCXNlcnZlcl9pZBgFIAEoDRIRCgljb25uZWN0ZWQYBiABKAgSEgoKYXR0YWNobWVudBgHIAEoBCIUChJMaXN0Q2xpZW50c1JlcXVlc3QiZQoTTGlzdENsaWVudHNSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISJgoHc2VydmVycxgCIAMoCzIVLnprbC52MS5TZXJ2ZXJDbGllbnRzIm0KDVNlcnZlckNsaWVudHMSEQoJc2VydmVyX2lkGAEgASgNEiMKBXN0YXRlGAIgASgOMhQuemtsLnYxLkNsaWVudHNTdGF0ZRIkCgdjbGllbnRzGAMgAygLMhMuemtsLnYxLkNsaWVudFVzYWdlIocCCgtDbGllbnRVc2FnZRIOCgZjYWxsZXIYASABKAkSDwoHYWRkcmVzcxgCIAEoCRITCgtjb25uZWN0aW9ucxgDIAEoDRIQCghzZXNzaW9ucxgEIAEoDRIPCgd3YXRjaGVzGAUgASgNEhQKDG1lbW9yeV9ieXRlcxgGIAEoARIbChNyZXF1ZXN0c19wZXJfc2Vjb25kGAcgASgBEhsKE2ZhaWx1cmVzX3Blcl9zZWNvbmQYCCABKAESEAoIcmVxdWVzdHMYCSABKAESEAoIZmFpbHVyZXMYCiABKAESEAoIcmVmdXNhbHMYCyABKAESGQoRYXR0YWNoZWRfc2Vzc2lvbnMYDCABKA0ifQoQTGlzdExvY2tzUmVxdWVzdBIMCgRwYXRoGAEgASgJEhEKCXBhZ2Vfc2l6ZRgCIAEoDRIOCgZjdXJzb3IYAyABKAkSEQoJY29udGVuZGVkGAQgASgIEhAKCGNvbnRhaW5zGAUgASgJEhMKC2VudHJpZXNfbWF4GAYgASgNIpgBChFMaXN0TG9ja3NSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISHwoFbG9ja3MYAiADKAsyEC56a2wudjEuTG9ja0luZm8SEwoLbmV4dF9jdXJzb3IYAyABKAkSJQoIc2Vzc2lvbnMYBCADKAsyEy56a2wudjEuU2Vzc2lvbkluZm8ivAEKCExvY2tJbmZvEgwKBHBhdGgYASABKAkSIgoHaG9sZGVycxgCIAMoCzIRLnprbC52MS5Mb2NrRW50cnkSIgoHd2FpdGVycxgDIAMoCzIRLnprbC52MS5Mb2NrRW50cnkSFAoMaG9sZGVyX2NvdW50GAQgASgNEhQKDHdhaXRlcl9jb3VudBgFIAEoDRITCgtpc19lbGVjdGlvbhgGIAEoCBIZChFjb25mbGljdGluZ19raW5kcxgHIAMoCSLBAQoJTG9ja0VudHJ5EgwKBHBhdGgYASABKAkSHgoEbW9kZRgCIAEoDjIQLnprbC52MS5Mb2NrTW9kZRISCgpzZXNzaW9uX2lkGAMgASgEEg0KBWN6eGlkGAQgASgEEhUKDWNyZWF0ZWRfYXRfbXMYBSABKAESEQoEZGF0YRgGIAEoDEgAiAEBEhcKD2xvbmdfZGF0YV9ieXRlcxgHIAEoDRIXCg9sb25nX2RhdGFfc3RhcnQYCCABKAxCBwoFX2RhdGEiUgoPTGlzdEpvYnNSZXF1ZXN0EgwKBHBhdGgYASABKAkSIQoEcmVhZBgCIAEoCzITLnprbC52MS5SZWFkT3B0aW9ucxIOCgZjdXJzb3IYAyABKAkicgoQTGlzdEpvYnNSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISDQoFcGF0aHMYAiADKAkSEwoLbmV4dF9jdXJzb3IYAyABKAkSEgoKaXNfcGFydGlhbBgEIAEoCCIxChBDaGVja0RhdGFSZXF1ZXN0EgwKBHBhdGgYASABKAkSDwoHd2FpdF9tcxgCIAEoDSLVAgoRQ2hlY2tEYXRhUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEhQKDGpvYnNfY2hlY2tlZBgCIAEoCBIYChBmYWlsZWRfam9iX2NvdW50GAMgASgNEhsKE3VuaGVhbHRoeV9qb2JfY291bnQYBCABKA0SJwoLZmFpbGVkX2pvYnMYBSADKAsyEi56a2wudjEuSm9iUHJvYmxlbRIqCg51bmhlYWx0aHlfam9icxgGIAMoCzISLnprbC52MS5Kb2JQcm9ibGVtEhUKDWxvY2tzX2NoZWNrZWQYByABKAgSIwoJZGVhZGxvY2tzGAggAygLMhAuemtsLnYxLkRlYWRsb2NrEiYKC2Z1bGxfcXVvdGFzGAkgAygLMhEuemtsLnYxLkZ1bGxRdW90YRISCgppc19wYXJ0aWFsGAogASgIIisKCkpvYlByb2JsZW0SDAoEcGF0aBgBIAEoCRIPCgdtZXNzYWdlGAIgASgJIi0KCERlYWRsb2NrEg0KBXBhdGhzGAEgAygJEhIKCnNlc3Npb25faWQYAiABKAQi2QEKCUZ1bGxRdW90YRIMCgRwYXRoGAEgASgJEhAKCGlzX2J5dGVzGAIgASgIEgwKBHVzZWQYAyABKAESFwoKY291bnRfc29mdBgEIAEoAUgAiAEBEhcKCmNvdW50X2hhcmQYBSABKAFIAYgBARIXCgpieXRlc19zb2Z0GAYgASgBSAKIAQESFwoKYnl0ZXNfaGFyZBgHIAEoAUgDiAEBQg0KC19jb3VudF9zb2Z0Qg0KC19jb3VudF9oYXJkQg0KC19ieXRlc19zb2Z0Qg0KC19ieXRlc19oYXJkIiQKFERlc2NyaWJlWm5vZGVSZXF1ZXN0EgwKBHBhdGgYASABKAkifAoVRGVzY3JpYmVabm9kZVJlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIRCgljb250YWluZXIYAiABKAgSDgoGdHRsX21zGAMgASgEEhgKEGNoYW5nZXNfc2luY2VfbXMYBCABKAEiTAoVTGlzdEF0dHJpYnV0ZXNSZXF1ZXN0EgwKBHBhdGgYASABKAkSDgoGY3Vyc29yGAIgASgJEhUKDWF0X2xlYXN0X3p4aWQYAyABKAQilQEKFkxpc3RBdHRyaWJ1dGVzUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEicKBnpub2RlcxgCIAMoCzIXLnprbC52MS5abm9kZUF0dHJpYnV0ZXMSEwoLbmV4dF9jdXJzb3IYAyABKAkSFQoNZmVhdHVyZV9sZXZlbBgEIAEoDSJ1Cg9abm9kZUF0dHJpYnV0ZXMSDAoEcGF0aBgBIAEoCRINCgVjenhpZBgCIAEoBBIRCgljb250YWluZXIYAyABKAgSDgoGdHRsX21zGAQgASgEEhEKCWhhc19xdW90YRgFIAEoCBIPCgdoYXNfYWNsGAYgASgIIl8KEkxpc3RDaGFuZ2VzUmVxdWVzdBIMCgRwYXRoGAEgASgJEg4KBmN1cnNvchgCIAEoCRIVCg1hdF9sZWFzdF96eGlkGAMgASgEEhQKDHdpdGhfYXJjaGl2ZRgEIAEoCCKGAgoTTGlzdENoYW5nZXNSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISIwoHY2hhbmdlcxgCIAMoCzISLnprbC52MS5QYXN0Q2hhbmdlEhMKC25leHRfY3Vyc29yGAMgASgJEh0KFXJlbWVtYmVyZWRfYWZ0ZXJfenhpZBgEIAEoBBIYChBjaGFuZ2VzX3NpbmNlX21zGAUgASgBEh0KFWFyY2hpdmVkX3Rocm91Z2hfenhpZBgGIAEoBBIcChRwYXJ0aWFsX3Rocm91Z2hfenhpZBgHIAEoBBIXCg9lcG9jaF9lbmRfenhpZHMYCCADKAQi1QEKClBhc3RDaGFuZ2USIAoEdHlwZRgBIAEoDjISLnprbC52MS5DaGFuZ2VUeXBlEgwKBHBhdGgYAiABKAkSDAoEenhpZBgDIAEoBBIPCgd0aW1lX21zGAQgASgBEg4KBmNhbGxlchgFIAEoCRITCgtkYXRhX2xlbmd0aBgGIAEoDRIlCgdkZWxldGVkGAcgASgLMhQuemtsLnYxLkRlbGV0ZWRabm9kZRIaCg1wcmV2aW91c19kYXRhGAggASgMSACIAQFCEAoOX3ByZXZpb3VzX2RhdGEikQEKDERlbGV0ZWRabm9kZRIQCghzZXF1ZW5jZRgBIAEoDRIRCgljb250YWluZXIYAiABKAgSDgoGdHRsX21zGAMgASgEEhEKCWhhc19xdW90YRgEIAEoCBIPCgdoYXNfYWNsGAUgASgIEg8KB2V4cGlyZWQYBiABKAgSFwoPYWZ0ZXJfZXBoZW1lcmFsGAcgASgIIjgKEUVuZFNlc3Npb25SZXF1ZXN0EhIKCnNlc3Npb25faWQYASABKAQSDwoHaGlzdG9yeRgCIAEoDCJqChJFbmRTZXNzaW9uUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEhoKDWV4cGlyZXNfaW5fbXMYAiABKA1IAIgBAUIQCg5fZXhwaXJlc19pbl9tcyqmAQoMQ2xpZW50c1N0YXRlEh0KGUNMSUVOVFNfU1RBVEVfVU5TUEVDSUZJRUQQABIaChZDTElFTlRTX1NUQVRFX0NPTVBMRVRFEAESGQoVQ0xJRU5UU19TVEFURV9QQVJUSUFMEAISHQoZQ0xJRU5UU19TVEFURV9OT19SRVNQT05TRRADEiEKHUNMSUVOVFNfU1RBVEVfRUFSTElFUl9SRUxFQVNFEAQqfQoITG9ja01vZGUSGQoVTE9DS19NT0RFX1VOU1BFQ0lGSUVEEAASFwoTTE9DS19NT0RFX0VYQ0xVU0lWRRABEhIKDkxPQ0tfTU9ERV9SRUFEEAISEwoPTE9DS19NT0RFX1dSSVRFEAMSFAoQTE9DS19NT0RFX1BFUk1JVBAEMoMGCg5JbnNwZWN0U2VydmljZRJCCghPdmVydmlldxIXLnprbC52MS5PdmVydmlld1JlcXVlc3QaGC56a2wudjEuT3ZlcnZpZXdSZXNwb25zZSIDkAIBEk4KDExpc3RTZXNzaW9ucxIbLnprbC52MS5MaXN0U2Vzc2lvbnNSZXF1ZXN0GhwuemtsLnYxLkxpc3RTZXNzaW9uc1Jlc3BvbnNlIgOQAgESSwoLTGlzdENsaWVudHMSGi56a2wudjEuTGlzdENsaWVudHNSZXF1ZXN0GhsuemtsLnYxLkxpc3RDbGllbnRzUmVzcG9uc2UiA5ACARJFCglMaXN0TG9ja3MSGC56a2wudjEuTGlzdExvY2tzUmVxdWVzdBoZLnprbC52MS5MaXN0TG9ja3NSZXNwb25zZSIDkAIBEkIKCExpc3RKb2JzEhcuemtsLnYxLkxpc3RKb2JzUmVxdWVzdBoYLnprbC52MS5MaXN0Sm9ic1Jlc3BvbnNlIgOQAgESRQoJQ2hlY2tEYXRhEhguemtsLnYxLkNoZWNrRGF0YVJlcXVlc3QaGS56a2wudjEuQ2hlY2tEYXRhUmVzcG9uc2UiA5ACARJRCg1EZXNjcmliZVpub2RlEhwuemtsLnYxLkRlc2NyaWJlWm5vZGVSZXF1ZXN0Gh0uemtsLnYxLkRlc2NyaWJlWm5vZGVSZXNwb25zZSIDkAIBElQKDkxpc3RBdHRyaWJ1dGVzEh0uemtsLnYxLkxpc3RBdHRyaWJ1dGVzUmVxdWVzdBoeLnprbC52MS5MaXN0QXR0cmlidXRlc1Jlc3BvbnNlIgOQAgESSwoLTGlzdENoYW5nZXMSGi56a2wudjEuTGlzdENoYW5nZXNSZXF1ZXN0GhsuemtsLnYxLkxpc3RDaGFuZ2VzUmVzcG9uc2UiA5ACARJICgpFbmRTZXNzaW9uEhkuemtsLnYxLkVuZFNlc3Npb25SZXF1ZXN0GhouemtsLnYxLkVuZFNlc3Npb25SZXNwb25zZSIDkAICQg5aDHprbC92MTt6a2x2MWIGcHJvdG8z", [file_zkl_v1_cluster, file_zkl_v1_common, file_zkl_v1_watch]);
+  fileDesc("ChR6a2wvdjEvaW5zcGVjdC5wcm90bxIGemtsLnYxIhEKD092ZXJ2aWV3UmVxdWVzdCLEAgoQT3ZlcnZpZXdSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISMAoLbWVtYmVyX2xpc3QYAiABKAsyGy56a2wudjEuTGlzdE1lbWJlcnNSZXNwb25zZRIlCgdyZXBvcnRzGAMgAygLMhQuemtsLnYxLk1lbWJlclJlcG9ydBITCgtyZW1vdmVkX2lkcxgEIAMoDRIkCgdzZWNvbmRzGAUgAygLMhMuemtsLnYxLldyaXRlU2Vjb25kEg4KBm5vd19tcxgGIAEoARIYChBjaGFuZ2VzX3NpbmNlX21zGAcgASgBEhwKBWxldmVsGAggASgLMg0uemtsLnYxLkxldmVsEiwKDm1lbWJlcl9jaGFuZ2VzGAkgAygLMhQuemtsLnYxLk1lbWJlckNoYW5nZSJwCgxNZW1iZXJDaGFuZ2USDQoFYXRfbXMYASABKAESDQoFZXBvY2gYAiABKA0SEQoJc2VydmVyX2lkGAMgASgNEiAKBHJvbGUYBCABKA4yEi56a2wudjEuTWVtYmVyUm9sZRINCgVhZGRlZBgFIAEoCCKGAgoMTWVtYmVyUmVwb3J0EiYKBnN0YXR1cxgBIAEoCzIWLnprbC52MS5TdGF0dXNSZXNwb25zZRIoCgxyb2xlX2NoYW5nZXMYAiADKAsyEi56a2wudjEuUm9sZUNoYW5nZRISCgpkYXRhX2J5dGVzGAMgASgEEhYKDmRhdGFfYnl0ZXNfbWF4GAQgASgEEjAKC21lbWJlcl9saXN0GAUgASgLMhsuemtsLnYxLkxpc3RNZW1iZXJzUmVzcG9uc2USHAoFbGV2ZWwYBiABKAsyDS56a2wudjEuTGV2ZWwSKAoLZGlhZ25vc3RpY3MYByABKAsyEy56a2wudjEuRGlhZ25vc3RpY3MimAMKC0RpYWdub3N0aWNzEhcKD2Rpc2tfZnJlZV9ieXRlcxgBIAEoARIXCg9kaXNrX3NpemVfYnl0ZXMYAiABKAESGAoQcGVuZGluZ193cml0ZV9tcxgDIAEoARIcChR1bnNhZmVfY2x1c3Rlcl9zdGF0ZRgEIAEoCRIaChJpc19mb3JfZGV2ZWxvcG1lbnQYBSABKAgSFgoOc3RhdGVfZGl2ZXJnZWQYBiABKAgSHwoXYXV0aG9yaXR5X2V4cGlyZXNfYXRfbXMYByABKAESIQoIcmVmdXNhbHMYCCADKAsyDy56a2wudjEuUmVmdXNhbBIgCgRsYWdzGAkgAygLMhIuemtsLnYxLkxhc3RpbmdMYWcSEwoLZnJlZV9pbm9kZXMYCiABKAESDgoGaW5vZGVzGAsgASgBEicKC2xvb3Bfc3RhbGxzGAwgASgLMhIuemtsLnYxLkxvb3BTdGFsbHMSNwoTcmVmdXNlZF9jcmVkZW50aWFscxgNIAEoCzIaLnprbC52MS5SZWZ1c2VkQ3JlZGVudGlhbHMiNAoKTG9vcFN0YWxscxISCgpibG9ja2VkX21zGAEgASgBEhIKCmxvbmdlc3RfbXMYAiABKAEiTgoSUmVmdXNlZENyZWRlbnRpYWxzEg0KBWNvdW50GAEgASgBEhQKDGxhc3RfYWRkcmVzcxgCIAEoCRITCgtsYXN0X2Fnb19tcxgDIAEoASI4CgdSZWZ1c2FsEg0KBW93bmVyGAEgASgJEg0KBWxpbWl0GAIgASgJEg8KB2xhcmdlc3QYAyABKAkiMgoKTGFzdGluZ0xhZxIRCglzZXJ2ZXJfaWQYASABKA0SEQoJbGFnX2J5dGVzGAIgASgBInoKClJvbGVDaGFuZ2USDQoFYXRfbXMYASABKAESGgoEcm9sZRgCIAEoDjIMLnprbC52MS5Sb2xlEg8KB3NlcnZpbmcYAyABKAgSDQoFZXBvY2gYBCABKA0SEQoJbGVhZGVyX2lkGAUgASgNEg4KBnJlYXNvbhgGIAEoCSJBCgtXcml0ZVNlY29uZBITCgtzZWNvbmRzX2FnbxgBIAEoDRIOCgZ3cml0ZXMYAiABKA0SDQoFZXBvY2gYAyABKA0iZQoTTGlzdFNlc3Npb25zUmVxdWVzdBIRCglwYWdlX3NpemUYASABKA0SDgoGY3Vyc29yGAIgASgNEhMKC3Nlc3Npb25faWRzGAMgAygEEhYKDmVwaGVtZXJhbHNfbWF4GAQgASgNIokBChRMaXN0U2Vzc2lvbnNSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISJQoIc2Vzc2lvbnMYAiADKAsyEy56a2wudjEuU2Vzc2lvbkluZm8SEwoLbmV4dF9jdXJzb3IYAyABKA0SDQoFdG90YWwYBCABKA0i2QEKC1Nlc3Npb25JbmZvEhIKCnNlc3Npb25faWQYASABKAQSEgoKdGltZW91dF9tcxgCIAEoDRIXCg9lcGhlbWVyYWxfY291bnQYAyABKA0SEgoKZXBoZW1lcmFscxgEIAMoCRIlCgZjbGllbnQYBSABKAsyFS56a2wudjEuU2Vzc2lvbkNsaWVudBIaCg1leHBpcmVzX2luX21zGAYgASgNSACIAQESDgoGZW5kaW5nGAcgASgIEhAKCGlzX2xlYXNlGAggASgIQhAKDl9leHBpcmVzX2luX21zIooBCg1TZXNzaW9uQ2xpZW50EgwKBG5hbWUYASABKAkSDgoGY2FsbGVyGAIgASgJEg8KB2FkZHJlc3MYAyABKAkSEAoIcHJvdG9jb2wYBCABKAkSEQoJc2VydmVyX2lkGAUgASgNEhEKCWNvbm5lY3RlZBgGIAEoCBISCgphdHRhY2htZW50GAcgASgEIhQKEkxpc3RDbGllbnRzUmVxdWVzdCJlChNMaXN0Q2xpZW50c1Jlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchImCgdzZXJ2ZXJzGAIgAygLMhUuemtsLnYxLlNlcnZlckNsaWVudHMibQoNU2VydmVyQ2xpZW50cxIRCglzZXJ2ZXJfaWQYASABKA0SIwoFc3RhdGUYAiABKA4yFC56a2wudjEuQ2xpZW50c1N0YXRlEiQKB2NsaWVudHMYAyADKAsyEy56a2wudjEuQ2xpZW50VXNhZ2UihwIKC0NsaWVudFVzYWdlEg4KBmNhbGxlchgBIAEoCRIPCgdhZGRyZXNzGAIgASgJEhMKC2Nvbm5lY3Rpb25zGAMgASgNEhAKCHNlc3Npb25zGAQgASgNEg8KB3dhdGNoZXMYBSABKA0SFAoMbWVtb3J5X2J5dGVzGAYgASgBEhsKE3JlcXVlc3RzX3Blcl9zZWNvbmQYByABKAESGwoTZmFpbHVyZXNfcGVyX3NlY29uZBgIIAEoARIQCghyZXF1ZXN0cxgJIAEoARIQCghmYWlsdXJlcxgKIAEoARIQCghyZWZ1c2FscxgLIAEoARIZChFhdHRhY2hlZF9zZXNzaW9ucxgMIAEoDSJ9ChBMaXN0TG9ja3NSZXF1ZXN0EgwKBHBhdGgYASABKAkSEQoJcGFnZV9zaXplGAIgASgNEg4KBmN1cnNvchgDIAEoCRIRCgljb250ZW5kZWQYBCABKAgSEAoIY29udGFpbnMYBSABKAkSEwoLZW50cmllc19tYXgYBiABKA0imAEKEUxpc3RMb2Nrc1Jlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIfCgVsb2NrcxgCIAMoCzIQLnprbC52MS5Mb2NrSW5mbxITCgtuZXh0X2N1cnNvchgDIAEoCRIlCghzZXNzaW9ucxgEIAMoCzITLnprbC52MS5TZXNzaW9uSW5mbyK8AQoITG9ja0luZm8SDAoEcGF0aBgBIAEoCRIiCgdob2xkZXJzGAIgAygLMhEuemtsLnYxLkxvY2tFbnRyeRIiCgd3YWl0ZXJzGAMgAygLMhEuemtsLnYxLkxvY2tFbnRyeRIUCgxob2xkZXJfY291bnQYBCABKA0SFAoMd2FpdGVyX2NvdW50GAUgASgNEhMKC2lzX2VsZWN0aW9uGAYgASgIEhkKEWNvbmZsaWN0aW5nX2tpbmRzGAcgAygJIsEBCglMb2NrRW50cnkSDAoEcGF0aBgBIAEoCRIeCgRtb2RlGAIgASgOMhAuemtsLnYxLkxvY2tNb2RlEhIKCnNlc3Npb25faWQYAyABKAQSDQoFY3p4aWQYBCABKAQSFQoNY3JlYXRlZF9hdF9tcxgFIAEoARIRCgRkYXRhGAYgASgMSACIAQESFwoPbG9uZ19kYXRhX2J5dGVzGAcgASgNEhcKD2xvbmdfZGF0YV9zdGFydBgIIAEoDEIHCgVfZGF0YSJSCg9MaXN0Sm9ic1JlcXVlc3QSDAoEcGF0aBgBIAEoCRIhCgRyZWFkGAIgASgLMhMuemtsLnYxLlJlYWRPcHRpb25zEg4KBmN1cnNvchgDIAEoCSJyChBMaXN0Sm9ic1Jlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchINCgVwYXRocxgCIAMoCRITCgtuZXh0X2N1cnNvchgDIAEoCRISCgppc19wYXJ0aWFsGAQgASgIIjEKEENoZWNrRGF0YVJlcXVlc3QSDAoEcGF0aBgBIAEoCRIPCgd3YWl0X21zGAIgASgNIv0CChFDaGVja0RhdGFSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISFAoMam9ic19jaGVja2VkGAIgASgIEhgKEGZhaWxlZF9qb2JfY291bnQYAyABKA0SGwoTdW5oZWFsdGh5X2pvYl9jb3VudBgEIAEoDRInCgtmYWlsZWRfam9icxgFIAMoCzISLnprbC52MS5Kb2JQcm9ibGVtEioKDnVuaGVhbHRoeV9qb2JzGAYgAygLMhIuemtsLnYxLkpvYlByb2JsZW0SFQoNbG9ja3NfY2hlY2tlZBgHIAEoCBIjCglkZWFkbG9ja3MYCCADKAsyEC56a2wudjEuRGVhZGxvY2sSJgoLZnVsbF9xdW90YXMYCSADKAsyES56a2wudjEuRnVsbFF1b3RhEhIKCmlzX3BhcnRpYWwYCiABKAgSJgoMbG9uZ2VzdF93YWl0GAsgASgLMhAuemtsLnYxLkxvY2tXYWl0IkEKCExvY2tXYWl0EgwKBHBhdGgYASABKAkSEQoJd2FpdGVkX21zGAIgASgBEhQKDHdhaXRlcl9jb3VudBgDIAEoDSIrCgpKb2JQcm9ibGVtEgwKBHBhdGgYASABKAkSDwoHbWVzc2FnZRgCIAEoCSItCghEZWFkbG9jaxINCgVwYXRocxgBIAMoCRISCgpzZXNzaW9uX2lkGAIgASgEItkBCglGdWxsUXVvdGESDAoEcGF0aBgBIAEoCRIQCghpc19ieXRlcxgCIAEoCBIMCgR1c2VkGAMgASgBEhcKCmNvdW50X3NvZnQYBCABKAFIAIgBARIXCgpjb3VudF9oYXJkGAUgASgBSAGIAQESFwoKYnl0ZXNfc29mdBgGIAEoAUgCiAEBEhcKCmJ5dGVzX2hhcmQYByABKAFIA4gBAUINCgtfY291bnRfc29mdEINCgtfY291bnRfaGFyZEINCgtfYnl0ZXNfc29mdEINCgtfYnl0ZXNfaGFyZCIkChREZXNjcmliZVpub2RlUmVxdWVzdBIMCgRwYXRoGAEgASgJInwKFURlc2NyaWJlWm5vZGVSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISEQoJY29udGFpbmVyGAIgASgIEg4KBnR0bF9tcxgDIAEoBBIYChBjaGFuZ2VzX3NpbmNlX21zGAQgASgBIkwKFUxpc3RBdHRyaWJ1dGVzUmVxdWVzdBIMCgRwYXRoGAEgASgJEg4KBmN1cnNvchgCIAEoCRIVCg1hdF9sZWFzdF96eGlkGAMgASgEIpUBChZMaXN0QXR0cmlidXRlc1Jlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchInCgZ6bm9kZXMYAiADKAsyFy56a2wudjEuWm5vZGVBdHRyaWJ1dGVzEhMKC25leHRfY3Vyc29yGAMgASgJEhUKDWZlYXR1cmVfbGV2ZWwYBCABKA0idQoPWm5vZGVBdHRyaWJ1dGVzEgwKBHBhdGgYASABKAkSDQoFY3p4aWQYAiABKAQSEQoJY29udGFpbmVyGAMgASgIEg4KBnR0bF9tcxgEIAEoBBIRCgloYXNfcXVvdGEYBSABKAgSDwoHaGFzX2FjbBgGIAEoCCJfChJMaXN0Q2hhbmdlc1JlcXVlc3QSDAoEcGF0aBgBIAEoCRIOCgZjdXJzb3IYAiABKAkSFQoNYXRfbGVhc3RfenhpZBgDIAEoBBIUCgx3aXRoX2FyY2hpdmUYBCABKAgihgIKE0xpc3RDaGFuZ2VzUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEiMKB2NoYW5nZXMYAiADKAsyEi56a2wudjEuUGFzdENoYW5nZRITCgtuZXh0X2N1cnNvchgDIAEoCRIdChVyZW1lbWJlcmVkX2FmdGVyX3p4aWQYBCABKAQSGAoQY2hhbmdlc19zaW5jZV9tcxgFIAEoARIdChVhcmNoaXZlZF90aHJvdWdoX3p4aWQYBiABKAQSHAoUcGFydGlhbF90aHJvdWdoX3p4aWQYByABKAQSFwoPZXBvY2hfZW5kX3p4aWRzGAggAygEItUBCgpQYXN0Q2hhbmdlEiAKBHR5cGUYASABKA4yEi56a2wudjEuQ2hhbmdlVHlwZRIMCgRwYXRoGAIgASgJEgwKBHp4aWQYAyABKAQSDwoHdGltZV9tcxgEIAEoARIOCgZjYWxsZXIYBSABKAkSEwoLZGF0YV9sZW5ndGgYBiABKA0SJQoHZGVsZXRlZBgHIAEoCzIULnprbC52MS5EZWxldGVkWm5vZGUSGgoNcHJldmlvdXNfZGF0YRgIIAEoDEgAiAEBQhAKDl9wcmV2aW91c19kYXRhIpEBCgxEZWxldGVkWm5vZGUSEAoIc2VxdWVuY2UYASABKA0SEQoJY29udGFpbmVyGAIgASgIEg4KBnR0bF9tcxgDIAEoBBIRCgloYXNfcXVvdGEYBCABKAgSDwoHaGFzX2FjbBgFIAEoCBIPCgdleHBpcmVkGAYgASgIEhcKD2FmdGVyX2VwaGVtZXJhbBgHIAEoCCI4ChFFbmRTZXNzaW9uUmVxdWVzdBISCgpzZXNzaW9uX2lkGAEgASgEEg8KB2hpc3RvcnkYAiABKAwiagoSRW5kU2Vzc2lvblJlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIaCg1leHBpcmVzX2luX21zGAIgASgNSACIAQFCEAoOX2V4cGlyZXNfaW5fbXMqpgEKDENsaWVudHNTdGF0ZRIdChlDTElFTlRTX1NUQVRFX1VOU1BFQ0lGSUVEEAASGgoWQ0xJRU5UU19TVEFURV9DT01QTEVURRABEhkKFUNMSUVOVFNfU1RBVEVfUEFSVElBTBACEh0KGUNMSUVOVFNfU1RBVEVfTk9fUkVTUE9OU0UQAxIhCh1DTElFTlRTX1NUQVRFX0VBUkxJRVJfUkVMRUFTRRAEKn0KCExvY2tNb2RlEhkKFUxPQ0tfTU9ERV9VTlNQRUNJRklFRBAAEhcKE0xPQ0tfTU9ERV9FWENMVVNJVkUQARISCg5MT0NLX01PREVfUkVBRBACEhMKD0xPQ0tfTU9ERV9XUklURRADEhQKEExPQ0tfTU9ERV9QRVJNSVQQBDKDBgoOSW5zcGVjdFNlcnZpY2USQgoIT3ZlcnZpZXcSFy56a2wudjEuT3ZlcnZpZXdSZXF1ZXN0GhguemtsLnYxLk92ZXJ2aWV3UmVzcG9uc2UiA5ACARJOCgxMaXN0U2Vzc2lvbnMSGy56a2wudjEuTGlzdFNlc3Npb25zUmVxdWVzdBocLnprbC52MS5MaXN0U2Vzc2lvbnNSZXNwb25zZSIDkAIBEksKC0xpc3RDbGllbnRzEhouemtsLnYxLkxpc3RDbGllbnRzUmVxdWVzdBobLnprbC52MS5MaXN0Q2xpZW50c1Jlc3BvbnNlIgOQAgESRQoJTGlzdExvY2tzEhguemtsLnYxLkxpc3RMb2Nrc1JlcXVlc3QaGS56a2wudjEuTGlzdExvY2tzUmVzcG9uc2UiA5ACARJCCghMaXN0Sm9icxIXLnprbC52MS5MaXN0Sm9ic1JlcXVlc3QaGC56a2wudjEuTGlzdEpvYnNSZXNwb25zZSIDkAIBEkUKCUNoZWNrRGF0YRIYLnprbC52MS5DaGVja0RhdGFSZXF1ZXN0GhkuemtsLnYxLkNoZWNrRGF0YVJlc3BvbnNlIgOQAgESUQoNRGVzY3JpYmVabm9kZRIcLnprbC52MS5EZXNjcmliZVpub2RlUmVxdWVzdBodLnprbC52MS5EZXNjcmliZVpub2RlUmVzcG9uc2UiA5ACARJUCg5MaXN0QXR0cmlidXRlcxIdLnprbC52MS5MaXN0QXR0cmlidXRlc1JlcXVlc3QaHi56a2wudjEuTGlzdEF0dHJpYnV0ZXNSZXNwb25zZSIDkAIBEksKC0xpc3RDaGFuZ2VzEhouemtsLnYxLkxpc3RDaGFuZ2VzUmVxdWVzdBobLnprbC52MS5MaXN0Q2hhbmdlc1Jlc3BvbnNlIgOQAgESSAoKRW5kU2Vzc2lvbhIZLnprbC52MS5FbmRTZXNzaW9uUmVxdWVzdBoaLnprbC52MS5FbmRTZXNzaW9uUmVzcG9uc2UiA5ACAkIOWgx6a2wvdjE7emtsdjFiBnByb3RvMw", [file_zkl_v1_cluster, file_zkl_v1_common, file_zkl_v1_watch]);
 
 /**
  * @generated from message zkl.v1.OverviewRequest
@@ -217,8 +217,8 @@ export const MemberReportSchema: GenMessage<MemberReport> = /*@__PURE__*/
  */
 export type Diagnostics = Message<"zkl.v1.Diagnostics"> & {
   /**
-   * The file system of the data directory. Both are 0 if it could not be measured. While the disk
-   * hangs, they are the last known values.
+   * The file system of the data directory, without the blocks that are reserved for root. Both are
+   * 0 if it could not be measured. If that takes long, they are the values of the last minute.
    *
    * @generated from field: double disk_free_bytes = 1;
    */
@@ -279,6 +279,30 @@ export type Diagnostics = Message<"zkl.v1.Diagnostics"> & {
    * @generated from field: repeated zkl.v1.LastingLag lags = 9;
    */
   lags: LastingLag[];
+
+  /**
+   * Measured with the disk's space. Both are 0 if the file system has no limit on inodes.
+   *
+   * @generated from field: double free_inodes = 10;
+   */
+  freeInodes: number;
+
+  /**
+   * @generated from field: double inodes = 11;
+   */
+  inodes: number;
+
+  /**
+   * Absent up to release 0.11, which also lacks the inodes and refused_credentials.
+   *
+   * @generated from field: zkl.v1.LoopStalls loop_stalls = 12;
+   */
+  loopStalls?: LoopStalls | undefined;
+
+  /**
+   * @generated from field: zkl.v1.RefusedCredentials refused_credentials = 13;
+   */
+  refusedCredentials?: RefusedCredentials | undefined;
 };
 
 /**
@@ -287,6 +311,64 @@ export type Diagnostics = Message<"zkl.v1.Diagnostics"> & {
  */
 export const DiagnosticsSchema: GenMessage<Diagnostics> = /*@__PURE__*/
   messageDesc(file_zkl_v1_inspect, 4);
+
+/**
+ * LoopStalls describes the delays of the event loop above 100 ms in the last 30 s.
+ *
+ * @generated from message zkl.v1.LoopStalls
+ */
+export type LoopStalls = Message<"zkl.v1.LoopStalls"> & {
+  /**
+   * Their sum, in which each counts for at most 1 s.
+   *
+   * @generated from field: double blocked_ms = 1;
+   */
+  blockedMs: number;
+
+  /**
+   * @generated from field: double longest_ms = 2;
+   */
+  longestMs: number;
+};
+
+/**
+ * Describes the message zkl.v1.LoopStalls.
+ * Use `create(LoopStallsSchema)` to create a new message.
+ */
+export const LoopStallsSchema: GenMessage<LoopStalls> = /*@__PURE__*/
+  messageDesc(file_zkl_v1_inspect, 5);
+
+/**
+ * RefusedCredentials counts the calls and connections of the last 10 minutes whose bearer token or
+ * client certificate was not valid.
+ *
+ * @generated from message zkl.v1.RefusedCredentials
+ */
+export type RefusedCredentials = Message<"zkl.v1.RefusedCredentials"> & {
+  /**
+   * @generated from field: double count = 1;
+   */
+  count: number;
+
+  /**
+   * The IP address of the last one, and how long ago that was.
+   *
+   * @generated from field: string last_address = 2;
+   */
+  lastAddress: string;
+
+  /**
+   * @generated from field: double last_ago_ms = 3;
+   */
+  lastAgoMs: number;
+};
+
+/**
+ * Describes the message zkl.v1.RefusedCredentials.
+ * Use `create(RefusedCredentialsSchema)` to create a new message.
+ */
+export const RefusedCredentialsSchema: GenMessage<RefusedCredentials> = /*@__PURE__*/
+  messageDesc(file_zkl_v1_inspect, 6);
 
 /**
  * @generated from message zkl.v1.Refusal
@@ -317,7 +399,7 @@ export type Refusal = Message<"zkl.v1.Refusal"> & {
  * Use `create(RefusalSchema)` to create a new message.
  */
 export const RefusalSchema: GenMessage<Refusal> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 5);
+  messageDesc(file_zkl_v1_inspect, 7);
 
 /**
  * @generated from message zkl.v1.LastingLag
@@ -339,7 +421,7 @@ export type LastingLag = Message<"zkl.v1.LastingLag"> & {
  * Use `create(LastingLagSchema)` to create a new message.
  */
 export const LastingLagSchema: GenMessage<LastingLag> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 6);
+  messageDesc(file_zkl_v1_inspect, 8);
 
 /**
  * @generated from message zkl.v1.RoleChange
@@ -385,7 +467,7 @@ export type RoleChange = Message<"zkl.v1.RoleChange"> & {
  * Use `create(RoleChangeSchema)` to create a new message.
  */
 export const RoleChangeSchema: GenMessage<RoleChange> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 7);
+  messageDesc(file_zkl_v1_inspect, 9);
 
 /**
  * @generated from message zkl.v1.WriteSecond
@@ -414,7 +496,7 @@ export type WriteSecond = Message<"zkl.v1.WriteSecond"> & {
  * Use `create(WriteSecondSchema)` to create a new message.
  */
 export const WriteSecondSchema: GenMessage<WriteSecond> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 8);
+  messageDesc(file_zkl_v1_inspect, 10);
 
 /**
  * @generated from message zkl.v1.ListSessionsRequest
@@ -454,7 +536,7 @@ export type ListSessionsRequest = Message<"zkl.v1.ListSessionsRequest"> & {
  * Use `create(ListSessionsRequestSchema)` to create a new message.
  */
 export const ListSessionsRequestSchema: GenMessage<ListSessionsRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 9);
+  messageDesc(file_zkl_v1_inspect, 11);
 
 /**
  * @generated from message zkl.v1.ListSessionsResponse
@@ -492,7 +574,7 @@ export type ListSessionsResponse = Message<"zkl.v1.ListSessionsResponse"> & {
  * Use `create(ListSessionsResponseSchema)` to create a new message.
  */
 export const ListSessionsResponseSchema: GenMessage<ListSessionsResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 10);
+  messageDesc(file_zkl_v1_inspect, 12);
 
 /**
  * @generated from message zkl.v1.SessionInfo
@@ -541,6 +623,14 @@ export type SessionInfo = Message<"zkl.v1.SessionInfo"> & {
    * @generated from field: bool ending = 7;
    */
   ending: boolean;
+
+  /**
+   * True for a lease of LockService, which sends no heartbeats between its renewals. False if the
+   * server that granted it has restarted, does not respond, or runs release 0.11 or earlier.
+   *
+   * @generated from field: bool is_lease = 8;
+   */
+  isLease: boolean;
 };
 
 /**
@@ -548,7 +638,7 @@ export type SessionInfo = Message<"zkl.v1.SessionInfo"> & {
  * Use `create(SessionInfoSchema)` to create a new message.
  */
 export const SessionInfoSchema: GenMessage<SessionInfo> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 11);
+  messageDesc(file_zkl_v1_inspect, 13);
 
 /**
  * SessionClient describes the client that attached a session last.
@@ -609,7 +699,7 @@ export type SessionClient = Message<"zkl.v1.SessionClient"> & {
  * Use `create(SessionClientSchema)` to create a new message.
  */
 export const SessionClientSchema: GenMessage<SessionClient> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 12);
+  messageDesc(file_zkl_v1_inspect, 14);
 
 /**
  * @generated from message zkl.v1.ListClientsRequest
@@ -622,7 +712,7 @@ export type ListClientsRequest = Message<"zkl.v1.ListClientsRequest"> & {
  * Use `create(ListClientsRequestSchema)` to create a new message.
  */
 export const ListClientsRequestSchema: GenMessage<ListClientsRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 13);
+  messageDesc(file_zkl_v1_inspect, 15);
 
 /**
  * @generated from message zkl.v1.ListClientsResponse
@@ -646,7 +736,7 @@ export type ListClientsResponse = Message<"zkl.v1.ListClientsResponse"> & {
  * Use `create(ListClientsResponseSchema)` to create a new message.
  */
 export const ListClientsResponseSchema: GenMessage<ListClientsResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 14);
+  messageDesc(file_zkl_v1_inspect, 16);
 
 /**
  * @generated from message zkl.v1.ServerClients
@@ -675,7 +765,7 @@ export type ServerClients = Message<"zkl.v1.ServerClients"> & {
  * Use `create(ServerClientsSchema)` to create a new message.
  */
 export const ServerClientsSchema: GenMessage<ServerClients> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 15);
+  messageDesc(file_zkl_v1_inspect, 17);
 
 /**
  * ClientUsage is what one owner holds and sends on one server, by any protocol. An owner is a
@@ -766,7 +856,7 @@ export type ClientUsage = Message<"zkl.v1.ClientUsage"> & {
  * Use `create(ClientUsageSchema)` to create a new message.
  */
 export const ClientUsageSchema: GenMessage<ClientUsage> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 16);
+  messageDesc(file_zkl_v1_inspect, 18);
 
 /**
  * @generated from message zkl.v1.ListLocksRequest
@@ -821,7 +911,7 @@ export type ListLocksRequest = Message<"zkl.v1.ListLocksRequest"> & {
  * Use `create(ListLocksRequestSchema)` to create a new message.
  */
 export const ListLocksRequestSchema: GenMessage<ListLocksRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 17);
+  messageDesc(file_zkl_v1_inspect, 19);
 
 /**
  * @generated from message zkl.v1.ListLocksResponse
@@ -859,7 +949,7 @@ export type ListLocksResponse = Message<"zkl.v1.ListLocksResponse"> & {
  * Use `create(ListLocksResponseSchema)` to create a new message.
  */
 export const ListLocksResponseSchema: GenMessage<ListLocksResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 18);
+  messageDesc(file_zkl_v1_inspect, 20);
 
 /**
  * LockInfo describes a lock, a read-write lock, a semaphore or a leader election. The server
@@ -917,7 +1007,7 @@ export type LockInfo = Message<"zkl.v1.LockInfo"> & {
  * Use `create(LockInfoSchema)` to create a new message.
  */
 export const LockInfoSchema: GenMessage<LockInfo> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 19);
+  messageDesc(file_zkl_v1_inspect, 21);
 
 /**
  * LockEntry is the ephemeral znode of one holder or waiter.
@@ -983,7 +1073,7 @@ export type LockEntry = Message<"zkl.v1.LockEntry"> & {
  * Use `create(LockEntrySchema)` to create a new message.
  */
 export const LockEntrySchema: GenMessage<LockEntry> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 20);
+  messageDesc(file_zkl_v1_inspect, 22);
 
 /**
  * @generated from message zkl.v1.ListJobsRequest
@@ -1014,7 +1104,7 @@ export type ListJobsRequest = Message<"zkl.v1.ListJobsRequest"> & {
  * Use `create(ListJobsRequestSchema)` to create a new message.
  */
 export const ListJobsRequestSchema: GenMessage<ListJobsRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 21);
+  messageDesc(file_zkl_v1_inspect, 23);
 
 /**
  * @generated from message zkl.v1.ListJobsResponse
@@ -1052,7 +1142,7 @@ export type ListJobsResponse = Message<"zkl.v1.ListJobsResponse"> & {
  * Use `create(ListJobsResponseSchema)` to create a new message.
  */
 export const ListJobsResponseSchema: GenMessage<ListJobsResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 22);
+  messageDesc(file_zkl_v1_inspect, 24);
 
 /**
  * @generated from message zkl.v1.CheckDataRequest
@@ -1078,7 +1168,7 @@ export type CheckDataRequest = Message<"zkl.v1.CheckDataRequest"> & {
  * Use `create(CheckDataRequestSchema)` to create a new message.
  */
 export const CheckDataRequestSchema: GenMessage<CheckDataRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 23);
+  messageDesc(file_zkl_v1_inspect, 25);
 
 /**
  * Each list has up to 5 entries, and only paths that the caller may read.
@@ -1143,6 +1233,14 @@ export type CheckDataResponse = Message<"zkl.v1.CheckDataResponse"> & {
    * @generated from field: bool is_partial = 10;
    */
   isPartial: boolean;
+
+  /**
+   * Absent if nobody has waited for 10 s, and up to release 0.11. Leader elections, scheduled jobs
+   * and the consumers of queues do not count.
+   *
+   * @generated from field: zkl.v1.LockWait longest_wait = 11;
+   */
+  longestWait?: LockWait | undefined;
 };
 
 /**
@@ -1150,7 +1248,36 @@ export type CheckDataResponse = Message<"zkl.v1.CheckDataResponse"> & {
  * Use `create(CheckDataResponseSchema)` to create a new message.
  */
 export const CheckDataResponseSchema: GenMessage<CheckDataResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 24);
+  messageDesc(file_zkl_v1_inspect, 26);
+
+/**
+ * @generated from message zkl.v1.LockWait
+ */
+export type LockWait = Message<"zkl.v1.LockWait"> & {
+  /**
+   * @generated from field: string path = 1;
+   */
+  path: string;
+
+  /**
+   * How long the first waiter had waited at the time of the scan.
+   *
+   * @generated from field: double waited_ms = 2;
+   */
+  waitedMs: number;
+
+  /**
+   * @generated from field: uint32 waiter_count = 3;
+   */
+  waiterCount: number;
+};
+
+/**
+ * Describes the message zkl.v1.LockWait.
+ * Use `create(LockWaitSchema)` to create a new message.
+ */
+export const LockWaitSchema: GenMessage<LockWait> = /*@__PURE__*/
+  messageDesc(file_zkl_v1_inspect, 27);
 
 /**
  * @generated from message zkl.v1.JobProblem
@@ -1174,7 +1301,7 @@ export type JobProblem = Message<"zkl.v1.JobProblem"> & {
  * Use `create(JobProblemSchema)` to create a new message.
  */
 export const JobProblemSchema: GenMessage<JobProblem> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 25);
+  messageDesc(file_zkl_v1_inspect, 28);
 
 /**
  * Deadlock is a group of locks whose holders have waited for each other for at least 10 s.
@@ -1202,7 +1329,7 @@ export type Deadlock = Message<"zkl.v1.Deadlock"> & {
  * Use `create(DeadlockSchema)` to create a new message.
  */
 export const DeadlockSchema: GenMessage<Deadlock> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 26);
+  messageDesc(file_zkl_v1_inspect, 29);
 
 /**
  * FullQuota is a subtree that has all the znodes, or over 90 % of the bytes, of a hard limit.
@@ -1257,7 +1384,7 @@ export type FullQuota = Message<"zkl.v1.FullQuota"> & {
  * Use `create(FullQuotaSchema)` to create a new message.
  */
 export const FullQuotaSchema: GenMessage<FullQuota> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 27);
+  messageDesc(file_zkl_v1_inspect, 30);
 
 /**
  * @generated from message zkl.v1.DescribeZnodeRequest
@@ -1274,7 +1401,7 @@ export type DescribeZnodeRequest = Message<"zkl.v1.DescribeZnodeRequest"> & {
  * Use `create(DescribeZnodeRequestSchema)` to create a new message.
  */
 export const DescribeZnodeRequestSchema: GenMessage<DescribeZnodeRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 28);
+  messageDesc(file_zkl_v1_inspect, 31);
 
 /**
  * @generated from message zkl.v1.DescribeZnodeResponse
@@ -1310,7 +1437,7 @@ export type DescribeZnodeResponse = Message<"zkl.v1.DescribeZnodeResponse"> & {
  * Use `create(DescribeZnodeResponseSchema)` to create a new message.
  */
 export const DescribeZnodeResponseSchema: GenMessage<DescribeZnodeResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 29);
+  messageDesc(file_zkl_v1_inspect, 32);
 
 /**
  * @generated from message zkl.v1.ListAttributesRequest
@@ -1343,7 +1470,7 @@ export type ListAttributesRequest = Message<"zkl.v1.ListAttributesRequest"> & {
  * Use `create(ListAttributesRequestSchema)` to create a new message.
  */
 export const ListAttributesRequestSchema: GenMessage<ListAttributesRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 30);
+  messageDesc(file_zkl_v1_inspect, 33);
 
 /**
  * @generated from message zkl.v1.ListAttributesResponse
@@ -1382,7 +1509,7 @@ export type ListAttributesResponse = Message<"zkl.v1.ListAttributesResponse"> & 
  * Use `create(ListAttributesResponseSchema)` to create a new message.
  */
 export const ListAttributesResponseSchema: GenMessage<ListAttributesResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 31);
+  messageDesc(file_zkl_v1_inspect, 34);
 
 /**
  * ZnodeAttributes holds what the stat of a znode does not show.
@@ -1432,7 +1559,7 @@ export type ZnodeAttributes = Message<"zkl.v1.ZnodeAttributes"> & {
  * Use `create(ZnodeAttributesSchema)` to create a new message.
  */
 export const ZnodeAttributesSchema: GenMessage<ZnodeAttributes> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 32);
+  messageDesc(file_zkl_v1_inspect, 35);
 
 /**
  * @generated from message zkl.v1.ListChangesRequest
@@ -1474,7 +1601,7 @@ export type ListChangesRequest = Message<"zkl.v1.ListChangesRequest"> & {
  * Use `create(ListChangesRequestSchema)` to create a new message.
  */
 export const ListChangesRequestSchema: GenMessage<ListChangesRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 33);
+  messageDesc(file_zkl_v1_inspect, 36);
 
 /**
  * @generated from message zkl.v1.ListChangesResponse
@@ -1542,7 +1669,7 @@ export type ListChangesResponse = Message<"zkl.v1.ListChangesResponse"> & {
  * Use `create(ListChangesResponseSchema)` to create a new message.
  */
 export const ListChangesResponseSchema: GenMessage<ListChangesResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 34);
+  messageDesc(file_zkl_v1_inspect, 37);
 
 /**
  * PastChange is one change of one znode.
@@ -1606,7 +1733,7 @@ export type PastChange = Message<"zkl.v1.PastChange"> & {
  * Use `create(PastChangeSchema)` to create a new message.
  */
 export const PastChangeSchema: GenMessage<PastChange> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 35);
+  messageDesc(file_zkl_v1_inspect, 38);
 
 /**
  * DeletedZnode is a znode as it was when it was deleted.
@@ -1664,7 +1791,7 @@ export type DeletedZnode = Message<"zkl.v1.DeletedZnode"> & {
  * Use `create(DeletedZnodeSchema)` to create a new message.
  */
 export const DeletedZnodeSchema: GenMessage<DeletedZnode> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 36);
+  messageDesc(file_zkl_v1_inspect, 39);
 
 /**
  * @generated from message zkl.v1.EndSessionRequest
@@ -1690,7 +1817,7 @@ export type EndSessionRequest = Message<"zkl.v1.EndSessionRequest"> & {
  * Use `create(EndSessionRequestSchema)` to create a new message.
  */
 export const EndSessionRequestSchema: GenMessage<EndSessionRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 37);
+  messageDesc(file_zkl_v1_inspect, 40);
 
 /**
  * @generated from message zkl.v1.EndSessionResponse
@@ -1715,7 +1842,7 @@ export type EndSessionResponse = Message<"zkl.v1.EndSessionResponse"> & {
  * Use `create(EndSessionResponseSchema)` to create a new message.
  */
 export const EndSessionResponseSchema: GenMessage<EndSessionResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 38);
+  messageDesc(file_zkl_v1_inspect, 41);
 
 /**
  * @generated from enum zkl.v1.ClientsState
