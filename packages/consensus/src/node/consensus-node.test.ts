@@ -8,7 +8,7 @@ import { ConsensusNode } from './consensus-node.js';
 import type { NodeStatus } from './node-status.js';
 import { splitOperations } from './payload.js';
 import type { ProposalOutcome } from './pending-writes.js';
-import type { StateMachine } from './ports.js';
+import type { PeerTransport, StateMachine } from './ports.js';
 import { systemClock } from './system-clock.js';
 import type { WorkEstimate } from './work-budget.js';
 
@@ -78,6 +78,7 @@ async function* slowly(chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Ar
 }
 
 interface Member {
+  readonly transport: PeerTransport;
   readonly node: ConsensusNode<number>;
   readonly machine: ListMachine;
   readonly failures: Error[];
@@ -101,11 +102,12 @@ class Cluster {
     const machine = new ListMachine();
     machine.busyMs = blockMs;
     const failures: Error[] = [];
+    const transport = this.network.transport(id);
     const node = new ConsensusNode<number>({
       id,
       voters: Array.from({ length: this.#size }, (_, index) => index + 1),
       logStore: this.stores.get(id)!,
-      transport: this.network.transport(id),
+      transport,
       stateMachine: machine,
       clock: {
         ...systemClock,
@@ -118,7 +120,7 @@ class Cluster {
       limits: { snapshotEveryBytes: 20_000, windowBytes: 5_000, pendingBytesMax: this.pendingBytesMax },
       onFatal: (error) => failures.push(error),
     });
-    const member = { node, machine, failures };
+    const member = { node, machine, failures, transport };
     this.members.set(id, member);
     await node.start();
     return member;
@@ -505,28 +507,32 @@ describe('a follower whose downstream work is congested', () => {
     const downstream = congestion();
     follower.node.paceBy(downstream);
     leader.node.paceBy(congestion());
-    expect(await write(leader, 'a')).toMatchObject({ kind: 'applied' });
+    const written = write(leader, 'a');
     await downstream.untilAwaited();
-    return { leaderId: id, leader, follower, downstream };
+    return { leader, follower, downstream, written };
   }
 
-  it('applies and acknowledges nothing more until that has proceeded, but answers heartbeats', async () => {
-    const { leader, follower, downstream } = await congest(2);
-    const second = write(leader, 'b');
+  it('acknowledges only after that has proceeded, but answers heartbeats', async () => {
+    const { leader, downstream, written } = await congest(2);
     for (let round = 0; round < 20; round++) expect(await barrier(leader)).toBeUndefined();
-    expect([leader.machine.list, follower.machine.list]).toEqual([['a'], []]);
+    expect(leader.machine.list).toEqual([]);
     downstream.end();
-    expect(await second).toMatchObject({ kind: 'applied' });
-    await barrier(follower);
-    expect(follower.machine.list).toEqual(['a', 'b']);
+    expect(await written).toMatchObject({ kind: 'applied' });
   });
 
-  it('delays no write that has a quorum without it, and takes part in the next election', async () => {
-    const { leaderId, leader, follower } = await congest(3);
-    expect(await write(leader, 'b')).toMatchObject({ kind: 'applied' });
-    expect(follower.machine.list).toEqual([]);
+  it('delays no write that has a quorum without it, and still applies them', async () => {
+    const { follower, written } = await congest(3);
+    expect(await written).toMatchObject({ kind: 'applied' });
+    await barrier(follower);
+    expect([follower.machine.list, follower.node.status.withdrawn]).toEqual([['a'], undefined]);
+  });
+
+  it('sends no delayed acknowledgement after it has left its leader', async () => {
+    const { leader, follower, downstream } = await congest(2);
     await leader.node.stop({ graceful: false });
-    await cluster.leader(leaderId);
-    await vi.waitFor(() => expect(follower.machine.list).toContain('a'), { timeout: 60_000, interval: 5 });
+    await vi.waitFor(() => expect(follower.node.status.role).toBe('looking'), { timeout: 60_000, interval: 5 });
+    const send = vi.spyOn(follower.transport, 'send');
+    downstream.end();
+    expect(send).not.toHaveBeenCalled();
   });
 });

@@ -17,8 +17,6 @@ export interface PersisterEvents {
    */
   onDiskFull(full: boolean): void;
   onFatal(error: Error): void;
-  /** If this returns false, the next write waits for `wake`. Default: true. */
-  mayWrite?(): boolean;
 }
 
 /**
@@ -51,11 +49,6 @@ export class Persister {
     this.#flush();
   }
 
-  /** Starts the write that `mayWrite` has delayed, if it allows that now. */
-  wake(): void {
-    this.#flush();
-  }
-
   /** Retries the write that was rejected because the disk was full. */
   retry(): void {
     if (this.#diskFull && !this.#busy) this.#flush(true);
@@ -81,7 +74,7 @@ export class Persister {
 
   #flush(again = false): void {
     if (this.#busy || this.#held || this.#failed || this.#queue.length === 0) return;
-    if ((this.#diskFull && !again) || this.#events.mayWrite?.() === false) return;
+    if (this.#diskFull && !again) return;
     const batches = this.#takeGroup();
     this.#busy = true;
     this.#store.write(mergeBatches(batches)).then(

@@ -285,7 +285,10 @@ export class Connection implements SessionConnection {
     if (unsentBytes > unsentBytesMax) return this.drop(`the client left more than ${unsentBytesMax} bytes unread`);
     const bytes = this.#input.bufferedBytes + (queue?.bytes ?? 0) + unsentBytes;
     if (bytes > bufferedBytesMax) return this.drop(`its requests and responses take over ${bufferedBytesMax} bytes`);
-    return this.link.setBuffered(bytes - this.output.sharedBytes);
+    const { sharedBytes } = this.output;
+    // A connection that may not send is not in the delivery queue, which bounds the shared events.
+    const isQueued = sharedBytes > 0 && this.#session?.allowsOutput(this.#nowMs()) === true;
+    return this.link.setBuffered(isQueued ? bytes - sharedBytes : bytes);
   }
 
   #onConnectRequest(): void {
