@@ -6,10 +6,13 @@ import { splitCron, withExplicitRanges } from './cron-fields.js';
 /** No zone's clocks had shown this time when 1970 began in UTC. */
 const SAMPLE_FROM_MS = 2 * 86_400_000;
 
-/** One for each job that the default limits allow. Each takes under 3 KB. */
+/** One for each job that the default limits allow. */
 const expressions = new BoundedCache<ParsedCron>(10_000);
 /** croner gives each pattern 80 KB for a table of 10,000 years. Equal fields share a small one. */
 const yearTables = new BoundedCache<Uint8Array>(256);
+/** The other tables take 2 KB for each pattern, and few differ. croner only reads them. */
+const fieldTables = new BoundedCache<number[]>(1_024);
+const FIELDS = ['second', 'minute', 'hour', 'day', 'month', 'dayOfWeek', 'nearestWeekdays'] as const;
 let zonedSearch: Cron | undefined;
 
 /** @throws croner's error if the expression is invalid. */
@@ -30,6 +33,7 @@ export class ParsedCron {
     const pattern = new CronPattern(explicit);
     const { second = '', minute = '', hour = '', year = '' } = splitCron(explicit) ?? {};
     this.#pattern = Object.assign(pattern, { year: yearTables.get(year, () => new Uint8Array(pattern.year)) });
+    for (const field of FIELDS) pattern[field] = fieldTables.get(pattern[field].join(), () => pattern[field]);
     this.isInterval = /[*?]/.test(second + minute + hour) || pattern.hour.every(Boolean);
     this.namesYears = !pattern.starYear;
     this.sampleWallMs = this.wallTimeAfter(SAMPLE_FROM_MS);
