@@ -31,6 +31,9 @@ export class ListenerDelivery<T> implements StepConsumer {
    * has ended.
    */
   #busy = true;
+  /** Created on demand, because most listeners never return a promise. */
+  #onFulfilled: (() => void) | undefined;
+  #onRejected: ((error: unknown) => void) | undefined;
 
   constructor(
     buffer: StepBuffer,
@@ -44,7 +47,7 @@ export class ListenerDelivery<T> implements StepConsumer {
     this.#events = events;
     buffer.consumer = this;
     // Start asynchronously, so that the listener never runs before `forEach` has returned.
-    queueMicrotask(this.#goOn);
+    queueMicrotask(() => this.#goOn());
   }
 
   /**
@@ -71,7 +74,7 @@ export class ListenerDelivery<T> implements StepConsumer {
 
   onAnswer(answer: unknown): void {
     this.#busy = true;
-    if (isThenable(answer)) Promise.resolve(answer).then(this.#goOn, this.#fail);
+    if (isThenable(answer)) this.#goOnAfter(answer);
     else this.#goOn();
   }
 
@@ -92,7 +95,7 @@ export class ListenerDelivery<T> implements StepConsumer {
   }
 
   /** Delivers the rest of the current step, then the buffered steps, and then the end, if any. */
-  readonly #goOn = (): void => {
+  #goOn(): void {
     const items = this.#items;
     this.#items = NOTHING;
     let goesOn = this.#call(items, this.#next, this.#zxid);
@@ -105,7 +108,13 @@ export class ListenerDelivery<T> implements StepConsumer {
       }
       goesOn = this.#begin(step);
     }
-  };
+  }
+
+  #goOnAfter(answer: unknown): void {
+    this.#onFulfilled ??= this.#goOn.bind(this);
+    this.#onRejected ??= this.#fail.bind(this);
+    Promise.resolve(answer).then(this.#onFulfilled, this.#onRejected);
+  }
 
   #begin(step: WatchStep): boolean {
     const items = this.#itemsOf(step);
@@ -124,7 +133,7 @@ export class ListenerDelivery<T> implements StepConsumer {
         this.#items = items;
         this.#next = next + 1;
         this.#zxid = zxid;
-        Promise.resolve(answer).then(this.#goOn, this.#fail);
+        this.#goOnAfter(answer);
       } catch (error) {
         this.#fail(error);
       }
@@ -134,12 +143,12 @@ export class ListenerDelivery<T> implements StepConsumer {
   }
 
   /** Handles a failure of the listener by stopping delivery and ending the watch. */
-  readonly #fail = (error: unknown): void => {
+  #fail(error: unknown): void {
     this.#busy = true;
     this.#items = NOTHING;
     this.#events.onLeft();
     this.#over.reject(error);
-  };
+  }
 
   #finish(): void {
     this.#busy = true;

@@ -5,7 +5,7 @@ export class Standing {
   #at: bigint | undefined;
   /** Creates the error of a watch that ended before it was registered. */
   #ended: (() => unknown) | undefined;
-  readonly #waiting = new Set<{ readonly resolve: (at: bigint) => void; readonly reject: (error: unknown) => void }>();
+  #waiting: Set<{ readonly resolve: (at: bigint) => void; readonly reject: (error: unknown) => void }> | undefined;
 
   /**
    * Resolves with the zxid at which the watch was registered. Rejects if the watch ends first, or
@@ -21,7 +21,7 @@ export class Standing {
       return promise;
     }
     const timer = setTimeout(() => {
-      this.#waiting.delete(waiting);
+      this.#waiting?.delete(waiting);
       reject(onLate());
     }, timeoutMs);
     const waiting = {
@@ -34,7 +34,7 @@ export class Standing {
         reject(error);
       },
     };
-    this.#waiting.add(waiting);
+    (this.#waiting ??= new Set()).add(waiting);
     return promise;
   }
 
@@ -42,13 +42,13 @@ export class Standing {
   reached(at: bigint): void {
     if (this.#at !== undefined) return;
     this.#at = at;
-    for (const { resolve } of this.#waiting) resolve(at);
-    this.#waiting.clear();
+    for (const { resolve } of this.#waiting ?? []) resolve(at);
+    this.#waiting = undefined;
   }
 
   end(why: () => unknown): void {
     this.#ended = why;
-    for (const { reject } of this.#waiting) reject(why());
-    this.#waiting.clear();
+    for (const { reject } of this.#waiting ?? []) reject(why());
+    this.#waiting = undefined;
   }
 }

@@ -39,14 +39,14 @@ const REASONS = new Map<ResetReason, ResetEvent['reason']>([
  */
 export class WatchBatches {
   /** Watches with the same key convert a batch into the same step. */
-  readonly key: string;
+  readonly key: number;
   readonly #carried: Carried;
   #parts: SnapshotNode[] | undefined;
 
   constructor(carried: Carried) {
     const { data, stat, previousData, root } = carried;
     this.#carried = carried;
-    this.key = `${data} ${stat} ${previousData} ${root.length}`;
+    this.key = 8 * root.length + 4 * Number(data) + 2 * Number(stat) + Number(previousData);
   }
 
   /** Discards a partial snapshot after a lost stream. The server sends it again from the start. */
@@ -59,13 +59,13 @@ export class WatchBatches {
     const { zxid, snapshot } = shared.batch;
     if (snapshot !== undefined) return this.#snapshot(snapshot, zxid);
     if (told !== undefined && zxid <= told) return undefined;
-    return shared.step(this.key, this.#make);
+    return shared.step(this);
   }
 
-  readonly #make = ({ zxid, events }: WatchBatch): WatchStep => {
+  make({ zxid, events }: WatchBatch): WatchStep {
     if (events.length === 0) return { kind: 'progress', zxid };
     return { kind: 'events', zxid, events: events.map((event) => this.#event(event, zxid)) };
-  };
+  }
 
   #snapshot(part: SnapshotPart, zxid: bigint): WatchStep | undefined {
     if (part.first) this.#parts = [];

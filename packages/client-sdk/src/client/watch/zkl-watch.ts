@@ -121,12 +121,7 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
     if (options.from !== undefined) this.#buffered = zxid('from', options.from);
     this.#batches = new WatchBatches(carried);
     const bufferMax = wholeNumber('bufferMax', options.bufferMax, 1, 1_000_000, 10_000);
-    this.#buffer = new StepBuffer(bufferMax, caller.clusterAccess.options.bounds.watchBytesMax, {
-      // A loop takes its events in promise callbacks, which cannot run while input is processed. A
-      // burst thus fills a fast consumer's buffer too, and no handover waits for a paused watch.
-      onFull: () => this.#pipeline?.afterInput(() => this.#pauseIfFull()),
-      onRoom: () => this.#resume(),
-    });
+    this.#buffer = new StepBuffer(bufferMax, caller.clusterAccess.options.bounds.watchBytesMax, this);
   }
 
   get zxid(): bigint {
@@ -221,11 +216,27 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
     this.#end(undefined);
   }
 
+  // Callbacks of the buffer.
+
+  onFull(): void {
+    // A loop takes its events in promise callbacks, which cannot run while input is processed. A
+    // burst thus fills a fast consumer's buffer too, and no handover waits for a paused watch.
+    this.#pipeline?.afterInput(() => this.#pauseIfFull());
+  }
+
+  onRoom(): void {
+    if (!this.#isSuspended) return;
+    this.#isSuspended = false;
+    // Register under a new id, because batches still in flight for the old id may leave a gap.
+    if (!this.#ended) this.#pipeline?.addWatch(this);
+  }
+
   // Callbacks of the pipeline.
 
   get sameKey(): string {
     const { path, scope, types, progressIntervalMs } = this.#options;
-    return `${this.#batches.key} ${scope} ${progressIntervalMs} ${[...new Set(types)].sort().join()} ${path}`;
+    // V8 stores the result of a template as a tree of its parts, which takes more memory.
+    return [this.#batches.key, scope, progressIntervalMs, [...new Set(types)].sort().join(), path].join(' ');
   }
 
   request(): Omit<WireOptions, 'id'> | undefined {
@@ -328,13 +339,6 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
     if (!this.#buffer.isFull) return;
     this.#isSuspended = true;
     this.#pipeline?.removeWatch(this);
-  }
-
-  #resume(): void {
-    if (!this.#isSuspended) return;
-    this.#isSuspended = false;
-    // Register under a new id, because batches still in flight for the old id may leave a gap.
-    if (!this.#ended) this.#pipeline?.addWatch(this);
   }
 
   #onAbort(): void {

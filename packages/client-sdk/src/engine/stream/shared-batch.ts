@@ -7,18 +7,19 @@ import type { WatchStep } from '../../base/api/watch.js';
  */
 export class SharedBatch {
   readonly batch: WatchBatch;
-  #key: string | undefined;
+  #key: number | undefined;
   #step: WatchStep | undefined;
 
   constructor(batch: WatchBatch) {
     this.batch = batch;
   }
 
-  /** @param key - Identifies the options: `make` returns the same step for the same key. */
-  step(key: string, make: (batch: WatchBatch) => WatchStep): WatchStep {
+  /** @param maker - Makers with the same `key` make the same step. */
+  step(maker: { readonly key: number; make(batch: WatchBatch): WatchStep }): WatchStep {
+    const { key } = maker;
     if (this.#step === undefined || this.#key !== key) {
       this.#key = key;
-      this.#step = make(this.batch);
+      this.#step = maker.make(this.batch);
     }
     return this.#step;
   }

@@ -37,8 +37,9 @@ export class WireWatch {
   readonly key: string;
   /** The watches that are notified individually. All others are in the listener group `#run`. */
   readonly singly: Set<StreamWatch>;
-  readonly #watches: Set<StreamWatch>;
-  readonly #run = new ListenerGroup();
+  /** Most registrations serve one watch. Until there are more, this is `singly`, with no group. */
+  #watches: Set<StreamWatch>;
+  #run: ListenerGroup | undefined;
   /** The server has confirmed the registration on the current stream. */
   stands = false;
   /** A snapshot was requested or has begun, and its last part has not arrived. */
@@ -49,8 +50,7 @@ export class WireWatch {
   constructor(id: number, watch: StreamWatch) {
     this.id = id;
     this.key = watch.sameKey;
-    this.#watches = new Set([watch]);
-    this.singly = new Set([watch]);
+    this.#watches = this.singly = new Set<StreamWatch>().add(watch);
     watch.wire = this;
   }
 
@@ -60,7 +60,7 @@ export class WireWatch {
 
   /** Returns the options for registering from the watches' common position. */
   begin(): Omit<WatchOptions, 'id'> | undefined {
-    this.#run.dissolve();
+    this.#run?.dissolve();
     for (const watch of this.#watches) watch.onCut();
     const [any] = this.#watches;
     const request = any?.request();
@@ -79,17 +79,20 @@ export class WireWatch {
   tell(batch: SharedBatch, sentAtMs = this.completeAtMs): void {
     this.completeAtMs = sentAtMs;
     this.isLoading = batch.batch.snapshot?.last === false;
-    if (this.#run.size > 0) this.#tellRun(batch);
+    const run = this.#run;
+    if (run !== undefined && run.size > 0) this.#tellRun(run, batch);
     if (this.singly.size === 0) return;
     for (const watch of this.singly) {
       watch.onBatch(batch);
-      if (watch.joinRun(this.#run)) this.singly.delete(watch);
+      if (run !== undefined && watch.joinRun(run)) this.singly.delete(watch);
     }
   }
 
   /** Takes over the watches of another registration that is at the same position. */
   takeOver(other: WireWatch): void {
-    other.#run.dissolve();
+    other.#run?.dissolve();
+    if (this.#run === undefined) this.#watches = new Set(this.singly);
+    this.#run ??= new ListenerGroup();
     for (const watch of other.#watches) {
       watch.wire = this;
       this.#watches.add(watch);
@@ -111,15 +114,15 @@ export class WireWatch {
     }
   }
 
-  #tellRun(shared: SharedBatch): void {
+  #tellRun(run: ListenerGroup, shared: SharedBatch): void {
     const { batch } = shared;
     // Dissolve the group for a snapshot, which each watch assembles itself, and for a batch of
     // several events, because a listener may return a promise between them.
-    if (batch.snapshot !== undefined || batch.events.length > 1) return this.#run.dissolve();
-    const step = this.#run.any?.stepOf(shared, this.#run.told);
+    if (batch.snapshot !== undefined || batch.events.length > 1) return run.dissolve();
+    const step = run.any?.stepOf(shared, run.told);
     if (step === undefined) return;
     const [event] = step.kind === 'events' ? step.events : [];
-    if (event === undefined) this.#run.pass(step.zxid);
-    else this.#run.tell(event, step.zxid);
+    if (event === undefined) run.pass(step.zxid);
+    else run.tell(event, step.zxid);
   }
 }

@@ -1,9 +1,11 @@
-import type { Watch } from '../../base/api/watch.js';
+import type { Watch, WatchEvent } from '../../base/api/watch.js';
 import type { Session } from '../../client/api/session.js';
 import { isZklError } from '../../base/api/zkl-error.js';
 import type { OwnZnode } from './own-znode.js';
 import { INTERNAL_CALL } from '../../base/internal-call.js';
 import { removalPollOf, type PolledZnode } from './removal-poll.js';
+
+const DELETED = ['deleted'] as const;
 
 /** Called when a znode was deleted, or with an error when it can no longer be read. */
 export type OnLoss = (failure?: Error) => void;
@@ -47,7 +49,7 @@ export class Removal {
   tell(callback: OnLoss): () => void {
     this.#callback = callback;
     if (this.#isKnown) callback(this.#failure);
-    return () => this.ignore();
+    return this.ignore.bind(this);
   }
 
   ignore(): void {
@@ -58,16 +60,14 @@ export class Removal {
   }
 
   #watchFrom(from: bigint): Watch {
-    const { path, czxid } = this.#znode;
-    const onEnd = (): void => this.#onEnd(undefined);
-    this.#watch = this.#session.watch(path, { ...INTERNAL_CALL, types: ['deleted'], from });
-    this.#watch
-      .forEach((event) => {
-        // A reset may show a newer znode with the same path. Ours is gone in that case too.
-        if (event.type !== 'reset' || event.nodes.every(({ stat }) => stat.czxid !== czxid)) onEnd();
-      })
-      .then(onEnd, (error: Error) => this.#onFailure(error));
+    this.#watch = this.#session.watch(this.#znode.path, { ...INTERNAL_CALL, types: DELETED, from });
+    this.#watch.forEach(this.#onEvent.bind(this)).then(() => this.#onEnd(), this.#onFailure.bind(this));
     return this.#watch;
+  }
+
+  #onEvent(event: WatchEvent): void {
+    // A reset may show a newer znode with the same path. Ours is gone in that case too.
+    if (event.type !== 'reset' || event.nodes.every(({ stat }) => stat.czxid !== this.#znode.czxid)) this.#onEnd();
   }
 
   #onFailure(error: Error): void {
@@ -83,7 +83,7 @@ export class Removal {
     removalPollOf(this.#session).add(this.#polled, error);
   }
 
-  #onEnd(failure: Error | undefined): void {
+  #onEnd(failure?: Error): void {
     if (this.#isIgnored) return;
     this.#isKnown = true;
     this.#failure = failure;
