@@ -8,9 +8,10 @@ import { ReadWriteLock } from '@zkl/client-sdk/recipes/read-write-lock';
 import { runOnce } from '@zkl/client-sdk/recipes/run-once';
 import { Semaphore } from '@zkl/client-sdk/recipes/semaphore';
 import { withLock } from '@zkl/client-sdk/recipes/with-lock';
+import { AsyncLocalStorage, createHook } from 'node:async_hooks';
 import { getEventListeners } from 'node:events';
 import { firstInQuickTier } from '@zkl/dev-tools/quick-tier';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { Cluster } from '../support/cluster.js';
 import { until } from '../support/until.js';
 import { failure } from './support.js';
@@ -355,4 +356,70 @@ describe('withLock', () => {
     });
     expect(await failure(throwing)).toMatchObject({ code: 'LOCK_LOST', cause });
   });
+});
+
+describe('the cost of withLock', () => {
+  it('is at most 40 promises for a free lock', async () => {
+    const counts: number[] = [];
+    // The servers run in this process too, so only the async context of a call counts.
+    const calls = new AsyncLocalStorage<{ promises: number }>();
+    const hook = createHook({
+      init(_, type) {
+        const call = calls.getStore();
+        if (call !== undefined && type === 'PROMISE') call.promises += 1;
+      },
+    }).enable();
+    onTestFinished(() => void hook.disable());
+    while (counts.length < 10) {
+      const call = { promises: 0 };
+      await calls.run(call, () => withLock(client, '/counted', () => undefined));
+      counts.push(call.promises);
+    }
+    // Some calls also open the session, or send a heartbeat.
+    expect(Math.min(...counts)).toSatisfy((count: number) => count > 0 && count <= 40);
+  });
+
+  it('includes signal methods that work without their receiver', async () => {
+    const heard: string[] = [];
+    const check = await withLock(client, '/destructured', ({ signal }) => {
+      // eslint-disable-next-line typescript/unbound-method -- released programs do this
+      const { addEventListener, throwIfAborted } = signal;
+      addEventListener('abort', () => heard.push('abort'));
+      throwIfAborted();
+      return throwIfAborted;
+    });
+    expect(heard).toEqual(['abort']);
+    expect(check).toThrow('Ownership was released');
+  });
+});
+
+it('withLock does not overtake earlier calls that waited for the session to open', async () => {
+  for (let ticks = 0; ticks < 10; ticks += 1) {
+    const order: string[] = [];
+    let late: Promise<unknown> | undefined;
+    const take = (name: string): Promise<unknown> => withLock(wrapper, '/overtaken', () => order.push(name));
+    const takeLater = async (): Promise<unknown> => {
+      for (let left = ticks; left > 0; left -= 1) await Promise.resolve();
+      return await take('late');
+    };
+    const wrapper: Pick<Client, 'session'> = {
+      session: async (options) => {
+        const session = await client.session(options);
+        late = takeLater().finally(() => session.close());
+        return session;
+      },
+    };
+    await Promise.all([take('first'), take('second')]);
+    await late;
+    expect(order).toEqual(['first', 'second', 'late']);
+  }
+});
+
+it('withLock still holds the lock four microtasks after its function has returned', async () => {
+  const isAbortedLater = async (signal: AbortSignal): Promise<boolean> => {
+    for (let ticks = 0; ticks < 4; ticks += 1) await Promise.resolve();
+    return signal.aborted;
+  };
+  const { later } = await withLock(client, '/lingering', ({ signal }) => ({ later: isAbortedLater(signal) }));
+  expect(await later).toBe(false);
 });

@@ -32,7 +32,7 @@ export function misplacedArgument(
   extra: unknown,
   isSetup = false,
 ): string | undefined {
-  if (extra === undefined && options?.constructor === Object) return undefined;
+  if (extra === undefined && (options === undefined || options?.constructor === Object)) return undefined;
   const extraKind = kindOf(extra);
   // `map` and `forEach` pass a key and the collection.
   if (/^(Array|Set|Map)$/.test(extraKind)) return undefined;

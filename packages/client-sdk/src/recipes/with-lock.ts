@@ -9,11 +9,14 @@ import { limitOf } from './internal/until-aborted.js';
 import { refreshFor, SessionUse } from './internal/shared-session.js';
 import { checkArguments, checkCallOptions, checkClient } from '../base/options/call-arguments.js';
 import { requirePath } from '../base/options/path.js';
-import { Work } from '../engine/work/work.js';
+import { inTask } from '../engine/work/tasks.js';
+import { Work, type Outcome } from '../engine/work/work.js';
 import { makeError, type ZklError } from '../base/api/zkl-error.js';
 
 export type { AcquireOptions } from './internal/holding.js';
 export { lockHolder, type LockHolder } from './lock-queue/lock-holder.js';
+
+const RESOLVED = Promise.resolve();
 
 /** Options of {@link withLock}. */
 export interface WithLockOptions extends AcquireOptions {
@@ -119,17 +122,45 @@ export async function withLock<T>(
     if (held === undefined) return undefined;
     const blocks = (via: object, at: string): boolean => via === client && at === path && held.ended === undefined;
     const work = new Work(drainOf(use.session!), { name: `The function of withLock for ${path}`, path, blocks }, held);
-    await using _ = deferred(() => held.releaseAfter(work));
-    return await work.run(async () => {
-      const outcome = await work.call(() => fn(work.argument({ token: held.token })));
-      if (outcome.kind === 'succeeded') return outcome.value;
-      const cause = outcome.kind === 'interrupted' ? outcome.reason : outcome.error;
-      if (held.ended !== undefined) throw lostError(path, cause);
-      throw outcome.kind === 'failed' ? cause : interruptedError(path, cause, work.isNestedInShutdown(outcome.reason));
-    });
+    let value: T;
+    try {
+      const finish = work.start();
+      try {
+        const outcome = await inTask(work.task, () => work.call(() => fn(work.argument({ token: held.token }))));
+        if (outcome.kind !== 'succeeded') throw errorOf(outcome, path, held, work);
+        value = outcome.value;
+      } finally {
+        // A write that the function has not awaited may begin a few microtasks after its return,
+        // and must still precede the release.
+        await RESOLVED;
+        finish();
+        await RESOLVED;
+      }
+    } catch (error) {
+      return await releaseAndThrow(held, work, error);
+    }
+    await held.releaseAfter(work);
+    return value;
   } finally {
     use.leave();
   }
+}
+
+type Unsuccessful = Exclude<Outcome<unknown>, { kind: 'succeeded' }>;
+
+function errorOf(outcome: Unsuccessful, path: string, held: SessionHolding, work: Work): unknown {
+  const cause = outcome.kind === 'interrupted' ? outcome.reason : outcome.error;
+  if (held.ended !== undefined) return lostError(path, cause);
+  return outcome.kind === 'failed' ? cause : interruptedError(path, cause, work.isNestedInShutdown(outcome.reason));
+}
+
+/**
+ * If the release fails too, `await using` throws both errors. Only a failure uses that statement,
+ * because its compiled form would add hundreds of bytes to every held lock.
+ */
+async function releaseAndThrow(held: SessionHolding, work: Work, error: unknown): Promise<never> {
+  await using _ = deferred(() => held.releaseAfter(work));
+  throw error;
 }
 
 async function acquire(
@@ -146,7 +177,8 @@ async function acquire(
     const held = ifAvailable
       ? await holdIfFree(session, terms, signal)
       : (await untilFirst(session, terms, { signal })).hold();
-    if (held !== undefined) await refreshFor(held, session, signal);
+    const refreshing = held && refreshFor(held, session, signal);
+    if (refreshing !== undefined) await refreshing;
     return held;
   });
 }

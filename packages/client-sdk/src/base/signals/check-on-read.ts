@@ -15,12 +15,11 @@ function readAborted(this: { [READ](): boolean }): boolean {
  * @returns The same signal.
  */
 export function checkOnRead(signal: AbortSignal, check: () => unknown): AbortSignal {
-  const isAborted = (): boolean => Reflect.get(AbortSignal.prototype, 'aborted', signal);
   const throwIfAborted = (): void => {
     if (signal.aborted) throw signal.reason;
   };
   return Object.defineProperties(signal, {
-    [READ]: { configurable: true, value: () => (check(), isAborted()) },
+    [READ]: { configurable: true, value: () => (check(), Reflect.get(AbortSignal.prototype, 'aborted', signal)) },
     aborted: { configurable: true, get: readAborted },
     throwIfAborted: { configurable: true, writable: true, value: throwIfAborted },
   });

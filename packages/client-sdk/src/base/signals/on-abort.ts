@@ -1,10 +1,35 @@
-/** The callbacks that wait for one signal, and the single event listener that calls them. */
-interface Waiting {
-  readonly callbacks: Set<() => void>;
-  readonly listener: () => void;
+/**
+ * A node of a signal's circular list. The head's callback is the event listener that calls all
+ * others. A set would be larger, and would keep its former entries until a full garbage collection.
+ */
+class Subscription {
+  readonly signal: AbortSignal;
+  /** Undefined once the node has left its list. */
+  callback: (() => void) | undefined;
+  previous: Subscription = this;
+  next: Subscription = this;
+
+  constructor(signal: AbortSignal, callback: () => void) {
+    this.signal = signal;
+    this.callback = callback;
+  }
+
+  /** Removes the node, and with the last one also the event listener. */
+  leave(): void {
+    const { signal, previous, next } = this;
+    if (this.callback === undefined) return;
+    previous.next = next;
+    next.previous = previous;
+    this.callback = undefined;
+    this.previous = this.next = this;
+    // Both neighbours are the head, unless there are other nodes or the listener has already run.
+    if (previous !== next || heads.get(signal) !== next) return;
+    signal.removeEventListener('abort', next.callback!);
+    heads.delete(signal);
+  }
 }
 
-const waitingFor = new WeakMap<AbortSignal, Waiting>();
+const heads = new WeakMap<AbortSignal, Subscription>();
 
 /**
  * Calls `callback` once when the signal is aborted, or immediately if it already is. All callbacks
@@ -18,34 +43,28 @@ export function onAbort(signal: AbortSignal, callback: () => void): () => void {
     callback();
     return () => undefined;
   }
-  const waiting = waitingFor.get(signal) ?? listenTo(signal);
-  let pending: (() => void) | undefined = callback;
-  // Wrap the callback so that the same function can be registered twice.
-  const own = (): void => pending?.();
-  waiting.callbacks.add(own);
-  return () => {
-    // A long-lived set keeps its former entries reachable until the next full garbage collection.
-    pending = undefined;
-    if (!waiting.callbacks.delete(own) || waiting.callbacks.size > 0) return;
-    signal.removeEventListener('abort', waiting.listener);
-    if (waitingFor.get(signal) === waiting) waitingFor.delete(signal);
-  };
+  const head = heads.get(signal) ?? listenTo(signal);
+  const own = new Subscription(signal, callback);
+  own.previous = head.previous;
+  own.next = head;
+  own.previous.next = head.previous = own;
+  return own.leave.bind(own);
 }
 
-function listenTo(signal: AbortSignal): Waiting {
-  const callbacks = new Set<() => void>();
+function listenTo(signal: AbortSignal): Subscription {
   const listener = (): void => {
-    waitingFor.delete(signal);
-    const all = [...callbacks];
-    for (const callback of all) {
-      // Skip a callback that an earlier callback has unsubscribed.
-      if (callbacks.delete(callback)) callAlone(callback);
+    heads.delete(signal);
+    // A callback may unsubscribe a later one.
+    while (head.next !== head) {
+      const { callback } = head.next;
+      head.next.leave();
+      callAlone(callback!);
     }
   };
-  const waiting = { callbacks, listener };
-  waitingFor.set(signal, waiting);
+  const head: Subscription = new Subscription(signal, listener);
+  heads.set(signal, head);
   signal.addEventListener('abort', listener, { once: true });
-  return waiting;
+  return head;
 }
 
 /**

@@ -8,6 +8,7 @@ import {
   type TransactionOperation,
 } from '@zkl/wire';
 import { IMPLICIT_MARKER } from '@zkl/wire/internal';
+import { attempt } from '../../base/attempt.js';
 import { isImplicitContainer } from '../../base/implicit-container.js';
 import { checkArguments, checkCallOptions } from '../../base/options/call-arguments.js';
 import { INTERNALS, type Internals } from '../internals.js';
@@ -62,9 +63,10 @@ export class TransactionBuilder implements Transaction {
     checkArguments('when(path, condition)', undefined, extra);
     this.#mayGrow();
     const rooted = this.#rooted(path);
-    const [[name, given] = [], ...others] = Object.entries(condition ?? {}) as [keyof Condition, unknown][];
-    if (name === undefined || others.length > 0)
-      throw badArguments('A comparison must have exactly one field', undefined, path);
+    const names = Object.keys(condition ?? {}) as (keyof Condition)[];
+    if (names.length !== 1) throw badArguments('A comparison must have exactly one field', undefined, path);
+    const name = names[0]!;
+    const given: unknown = condition[name];
     const isRelation = Array.isArray(given) && given.length === 2 && OPERATORS.includes(given[0] as string);
     const operator = isRelation ? (given[0] as Compare['operator']) : '=';
     const operand: unknown = isRelation ? given[1] : given;
@@ -167,7 +169,11 @@ export class TransactionBuilder implements Transaction {
     });
   }
 
-  async run(options: CallOptions = {}, extra?: unknown): Promise<TransactionResult> {
+  run(options: CallOptions = {}, extra?: unknown): Promise<TransactionResult> {
+    return attempt(() => this.#send(options, extra));
+  }
+
+  #send(options: CallOptions, extra: unknown): Promise<TransactionResult> {
     checkArguments('run(options)', options, extra);
     checkCallOptions('transaction', options, []);
     this.#mayGrow();

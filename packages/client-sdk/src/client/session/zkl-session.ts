@@ -136,7 +136,7 @@ export class ZklSession extends ZklCalls implements Session, SessionInternals {
   }
 
   refresh(): Promise<void> | undefined {
-    if (this.state !== 'connected' || this.remainingMs >= this.timeoutMs * FRESH_SHARE) return undefined;
+    if (this.remainingMs >= this.timeoutMs * FRESH_SHARE || this.state !== 'connected') return undefined;
     return (this.#refreshing ??= this.#keepAlive()
       .catch(() => undefined)
       .finally(() => (this.#refreshing = undefined)));

@@ -26,8 +26,10 @@ export class SignalUse {
   readonly #signal: AbortSignal;
   readonly #owner: Task | undefined;
   readonly #check: (() => unknown) | undefined;
-  /** For each task that has used the signal, that task and those around it, outermost first. */
-  readonly #users = new Map<Task, readonly Task[]>();
+  /** Once the signal was used: the owner and the tasks around it, outermost first. */
+  #ownerTasks: readonly Task[] | undefined;
+  /** The same for each other task that has used the signal. Most signals have none. */
+  #users: Map<Task, readonly Task[]> | undefined;
   #pruneAtSize = 16;
   #isFinished = false;
   #abort: { readonly reason: unknown } | undefined;
@@ -63,17 +65,18 @@ export class SignalUse {
   /** The work is over, so a later abort interrupts nothing. */
   finish(): void {
     this.#isFinished = true;
-    this.#users.clear();
+    this.#ownerTasks = this.#users = undefined;
   }
 
   #addUsers(): void {
-    if (this.#users.size >= this.#pruneAtSize) this.#prune();
+    this.#prune();
     const tasks = enclosingTasks();
-    if (tasks.length > 0) this.#users.set(tasks.at(-1)!, tasks);
+    const user = tasks.at(-1);
     const owner = this.#owner;
+    if (user !== undefined && user === owner) this.#ownerTasks = tasks;
+    else if (user !== undefined) (this.#users ??= new Map()).set(user, tasks);
     // The caller may be a nested function, or have no async context.
-    if (owner !== undefined && !this.#users.has(owner))
-      this.#users.set(owner, [...tasks.slice(0, Math.max(0, tasks.indexOf(owner))), owner]);
+    if (owner !== undefined) this.#ownerTasks ??= [...tasks.slice(0, Math.max(0, tasks.indexOf(owner))), owner];
     this.#interruptUsers();
   }
 
@@ -81,15 +84,16 @@ export class SignalUse {
     if (this.#abort === undefined) return;
     const { reason } = this.#abort;
     const isShutdown = isZklError(reason, 'CLIENT_CLOSED');
-    for (const [user, tasks] of this.#users) {
+    for (const tasks of [this.#ownerTasks ?? [], ...(this.#users?.values() ?? [])]) {
       const from = isShutdown ? 0 : tasks.findIndex((task) => task === this.#owner);
-      if (from >= 0 && isRunning(user)) interrupt(tasks.slice(from), reason);
+      if (from >= 0 && tasks.length > 0 && isRunning(tasks.at(-1)!)) interrupt(tasks.slice(from), reason);
     }
-    this.#users.clear();
+    this.#ownerTasks = this.#users = undefined;
   }
 
   /** A term can last for months, and see millions of nested functions. */
   #prune(): void {
+    if (this.#users === undefined || this.#users.size < this.#pruneAtSize) return;
     for (const task of this.#users.keys()) if (!isRunning(task)) this.#users.delete(task);
     this.#pruneAtSize = 2 * this.#users.size + 16;
   }

@@ -45,6 +45,8 @@ const tracking = ((globalThis as { [TRACKING]?: Tracking })[TRACKING] ??= {
 });
 const { storage, running } = tracking;
 
+const NO_TASKS: readonly Task[] = [];
+
 /** False in browsers, where no code is known to run inside a task. */
 export const HAS_ASYNC_CONTEXT: boolean = storage !== undefined;
 
@@ -54,7 +56,8 @@ export function isRunning(task: Task): boolean {
 
 /** The running tasks that enclose the caller, outermost first. */
 export function enclosingTasks(): readonly Task[] {
-  return storage?.getStore()?.filter(isRunning) ?? [];
+  const tasks = storage?.getStore() ?? NO_TASKS;
+  return tasks.every(isRunning) ? tasks : tasks.filter(isRunning);
 }
 
 /** Tracks async contexts until the returned function is called. */
@@ -62,17 +65,19 @@ export function trackContexts(): () => void {
   // A storage is enabled by its first use.
   if (tracking.storageUsers === 0) storage?.run([], () => undefined);
   tracking.storageUsers += 1;
-  return () => {
-    tracking.storageUsers -= 1;
-    // Before Node.js 24, an enabled storage slows down every promise of the process. In Cloudflare
-    // Workers, `disable` throws.
-    if (tracking.storageUsers === 0) ifPermitted(() => storage?.disable());
-  };
+  return stopTracking;
+}
+
+function stopTracking(): void {
+  tracking.storageUsers -= 1;
+  // Before Node.js 24, an enabled storage slows down every promise of the process. In Cloudflare
+  // Workers, `disable` throws.
+  if (tracking.storageUsers === 0) ifPermitted(() => storage?.disable());
 }
 
 /** Counts a task as running until the returned function is called. */
 export function beginTask(task: Task): () => void {
-  const stopTracking = trackContexts();
+  trackContexts();
   running.add(task);
   return () => {
     running.delete(task);
@@ -85,7 +90,7 @@ export function beginTask(task: Task): () => void {
 
 /** Calls `fn` as a part of the task. */
 export function inTask<T>(task: Task, fn: () => T): T {
-  return storage === undefined ? fn() : storage.run([...enclosingTasks(), task], fn);
+  return storage === undefined ? fn() : storage.run(enclosingTasks().concat(task), fn);
 }
 
 /** Starts background work of a recipe, whose end at a shutdown must not interrupt the caller. */

@@ -78,7 +78,7 @@ export class Work {
       withinMs: ownership.stopWithinMs,
     };
     this.task = { stop, ...description };
-    this.origin = { tasks: [...enclosingTasks(), this.task], startMs: performance.now() };
+    this.origin = { tasks: enclosingTasks().concat(this.task), startMs: performance.now() };
   }
 
   /** Builds the function's argument. Reading its `signal` takes it. */
@@ -105,12 +105,12 @@ export class Work {
     return Promise.reject(closedError());
   }
 
-  /** Like `run`, for the body of a loop. Call the result once, when the body has finished. */
+  /** Like `run`, for a caller that enters the task itself. Call the result once, at its end. */
   start(): () => void {
     return this.#drain.start(this.task);
   }
 
-  /** Calls the function, inside `run`. Never rejects. */
+  /** Calls the function, inside the task. Never rejects. */
   async call<T>(fn: () => T | Promise<T>): Promise<Outcome<T>> {
     try {
       const value = await fn();
@@ -131,7 +131,7 @@ export class Work {
 
   /** Whether the shutdown is the reason, and another function of this client encloses this one. */
   isNestedInShutdown(reason: unknown): boolean {
-    return this.#drain.enclosing().length > 1 && isZklError(reason, 'CLIENT_CLOSED');
+    return this.#drain.enclosing().some((task) => task !== this.task) && isZklError(reason, 'CLIENT_CLOSED');
   }
 
   #track(): SignalUse {

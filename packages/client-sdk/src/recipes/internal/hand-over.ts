@@ -46,13 +46,14 @@ export function sendDueHandovers(via: object): void {
 
 /**
  * Waits until the client's watches show what was written before the work at `path` was handed on.
+ * Undefined if they already do.
  *
  * @throws the reason of the signal, or of the session's, if that is aborted meanwhile.
  */
-export async function takeOver(via: object, path: string, options: HandoverOptions = {}): Promise<void> {
+export function takeOver(via: object, path: string, options: HandoverOptions = {}): Promise<void> | undefined {
   const waiting = internalsOf(via).caller?.handover.untilWatchesCatchUp(path, options);
-  if (waiting === undefined) return;
-  await waiting;
-  options.signal?.throwIfAborted();
-  (via as { readonly signal?: AbortSignal }).signal?.throwIfAborted();
+  return waiting?.then(() => {
+    options.signal?.throwIfAborted();
+    (via as { readonly signal?: AbortSignal }).signal?.throwIfAborted();
+  });
 }

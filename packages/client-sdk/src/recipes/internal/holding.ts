@@ -1,4 +1,5 @@
 import type { Session } from '../../client/api/session.js';
+import { attempt } from '../../base/attempt.js';
 import { onAbort } from '../../base/signals/on-abort.js';
 import { SignalUse } from '../../engine/work/signal-use.js';
 import type { HandoverOptions } from '../../engine/handover.js';
@@ -81,13 +82,15 @@ export class SessionHolding extends SignalCarrier implements Holding, Ownership 
   readonly #stop: AbortSignal;
   /** A lost holding retains its session too: only the release shows that its work has stopped. */
   readonly #stopRetaining: (() => void) | undefined;
-  readonly #onStop = new Set<() => void>();
+  /** One or two callbacks, for which a set is several times as large. */
+  #onStop: readonly (() => void)[] = [];
   #hasBackgroundWork = false;
   #use: SignalUse | undefined;
   #leaveStop: (() => void) | undefined;
   #onEnd: ((reason: unknown) => void) | undefined;
   #controller: AbortController | undefined;
   #leaveSession: (() => void) | undefined;
+  #followTimer: ReturnType<typeof setTimeout> | undefined;
   #stopFollowing: (() => void) | undefined;
   /** Why the holder was first asked to stop, which is the reason of the signal. */
   #stopped: { readonly reason: unknown } | undefined;
@@ -135,9 +138,9 @@ export class SessionHolding extends SignalCarrier implements Holding, Ownership 
   /** Like `onAbort` for the signal, but does not create it. The callback must not throw. */
   onStop(callback: () => void): () => void {
     this.#check();
-    if (this.#stopped === undefined) this.#onStop.add(callback);
+    if (this.#stopped === undefined) this.#onStop = this.#onStop.concat(callback);
     else callback();
-    return () => this.#onStop.delete(callback);
+    return () => void (this.#onStop = this.#onStop.filter((other) => other !== callback));
   }
 
   /** Why the holding has ended, if it has. A closing client aborts the signal before the end. */
@@ -191,12 +194,12 @@ export class SessionHolding extends SignalCarrier implements Holding, Ownership 
   }
 
   #followLater(follow: (callback: OnLoss) => () => void): void {
-    const timer = setTimeout(() => {
+    this.#followTimer = setTimeout(() => {
+      this.#followTimer = undefined;
       const stop = follow((failure) => this.#onTakenAway(failure));
       if (this.#ended === undefined) this.#stopFollowing = stop;
       else stop();
     }, FOLLOW_AFTER_MS);
-    this.#stopFollowing = () => clearTimeout(timer);
   }
 
   /** Handles the loss of the znode. If the session has ended, that is reported as the reason. */
@@ -209,11 +212,13 @@ export class SessionHolding extends SignalCarrier implements Holding, Ownership 
     this.#end(this.#session.signal.reason);
   }
 
-  async #release(handover: HandoverOptions | undefined): Promise<void> {
-    // Abort the local signal first, so that it fires before another client can acquire.
-    this.#end(RELEASED);
-    if (!this.#hasBackgroundWork || !this.#session.signal.aborted) this.#stopRetaining?.();
-    await this.#giveBack(handover);
+  #release(handover: HandoverOptions | undefined): Promise<void> {
+    return attempt(() => {
+      // Abort the local signal first, so that it fires before another client can acquire.
+      this.#end(RELEASED);
+      if (!this.#hasBackgroundWork || !this.#session.signal.aborted) this.#stopRetaining?.();
+      return this.#giveBack(handover);
+    });
   }
 
   #end(reason: unknown): void {
@@ -222,6 +227,7 @@ export class SessionHolding extends SignalCarrier implements Holding, Ownership 
     this.#onEnd?.(reason);
     this.#leaveStop?.();
     this.#leaveSession?.();
+    clearTimeout(this.#followTimer);
     this.#stopFollowing?.();
     this.#askToStop(reason);
   }

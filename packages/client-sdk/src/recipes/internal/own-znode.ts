@@ -1,6 +1,7 @@
 import type { Calls } from '../../client/api/calls.js';
 import { isZklError, makeError } from '../../base/api/zkl-error.js';
 import type { CallOptions, CreateOptions } from '../../base/api/call-options.js';
+import type { Transaction } from '../../base/api/transaction.js';
 import type { Session } from '../../client/api/session.js';
 import { diagnosticsOf } from './internals-of.js';
 import { pause } from './lasting.js';
@@ -108,11 +109,15 @@ export function foldersAbove(path: string): string[] {
  */
 export async function removeOwn(
   calls: Pick<Calls, 'transaction'>,
-  { path, czxid }: OwnZnode,
+  own: OwnZnode,
   options: CallOptions = {},
 ): Promise<boolean> {
-  const { branch } = await calls.transaction().when(path, { czxid }).delete(path).commit(options);
+  const { branch } = await deletionOf(calls, own).commit(options);
   return branch === 'then';
+}
+
+function deletionOf(calls: Pick<Calls, 'transaction'>, { path, czxid }: OwnZnode): Transaction {
+  return calls.transaction().when(path, { czxid }).delete(path);
 }
 
 /** The sessions in which `giveBack` has failed, so that a znode may still block other clients. */
@@ -126,7 +131,7 @@ export const sessionsWithFailedRelease: WeakSet<Session> = new WeakSet();
  */
 export async function giveBack(session: Session, own: OwnZnode, isRetry = false): Promise<void> {
   try {
-    await removeOwn(session, own, PATIENTLY);
+    await deletionOf(session, own).commit(PATIENTLY);
   } catch (error) {
     if (isZklError(error, 'SESSION_EXPIRED') || isZklError(error, 'CLIENT_CLOSED')) return;
     sessionsWithFailedRelease.add(session);

@@ -44,12 +44,19 @@ class SharedSession {
   #waiting: Set<() => void> | undefined;
   #open: Session | undefined;
   #users = 0;
+  /** The calls of `open` that have not settled. A later call must not overtake them. */
+  openers = 0;
   #idle: ReturnType<typeof setTimeout> | undefined;
 
   constructor(client: Pick<Client, 'session'>, options: SessionOptions, onUnused: () => void) {
     this.#client = client;
     this.#options = options;
     this.#onUnused = onUnused;
+  }
+
+  /** The session, if it is open and no earlier call still waits for it. */
+  get current(): Promise<Session> | undefined {
+    return this.openers === 0 && this.#open?.signal.aborted === false ? this.#session : undefined;
   }
 
   /** Registers a user of the session. Returns a function that unregisters it. */
@@ -59,11 +66,13 @@ class SharedSession {
     // After an outage or a pause of the process, the session could expire under its next lock.
     const open = this.#users === 1 ? this.#open : undefined;
     if (open !== undefined && open.remainingMs < open.timeoutMs / 2) this.#close();
-    return () => {
-      this.#users -= 1;
-      if (this.#users === 0) this.#rest();
-    };
+    return this.#leave;
   }
+
+  readonly #leave = (): void => {
+    this.#users -= 1;
+    if (this.#users === 0) this.#rest();
+  };
 
   #rest(): void {
     if (this.#session === undefined) return this.#onUnused();
@@ -132,33 +141,33 @@ export interface SessionTerms {
   readonly endsWithConnection?: boolean | undefined;
 }
 
-const sessions = new WeakMap<Pick<Client, 'session'>, Map<string, SharedSession>>();
+const sessions = new WeakMap<Pick<Client, 'session'>, Map<number, SharedSession>>();
 
 function sharedSessionOf(client: Pick<Client, 'session'>, terms: SessionTerms): SharedSession {
   const endsWithConnection = flag('endsWithConnection', terms.endsWithConnection, false);
   const timeoutMs = wholeNumber('sessionTimeoutMs', terms.sessionTimeoutMs, 1, SESSION_TIMEOUT_MS_MAX, 0) || undefined;
-  const known = sessions.get(client) ?? new Map<string, SharedSession>();
-  const key = `${timeoutMs ?? 'default'} ${endsWithConnection}`;
-  const shared =
-    known.get(key) ?? new SharedSession(client, { timeoutMs, endsWithConnection }, () => known.delete(key));
-  sessions.set(client, known.set(key, shared));
-  return shared;
+  const known = sessions.get(client) ?? new Map<number, SharedSession>();
+  const key = 2 * (timeoutMs ?? 0) + Number(endsWithConnection);
+  if (!known.has(key)) {
+    known.set(key, new SharedSession(client, { timeoutMs, endsWithConnection }, () => known.delete(key)));
+    sessions.set(client, known);
+  }
+  return known.get(key)!;
 }
 
 /**
  * Gives the function of a new holder its whole session timeout. Throws, and releases the lock, if
- * the signal is aborted or the session ends meanwhile.
+ * the signal is aborted or the session ends meanwhile. Undefined if there is nothing to wait for.
  */
-export async function refreshFor(held: SessionHolding, session: Session, signal: AbortSignal): Promise<void> {
+export function refreshFor(held: SessionHolding, session: Session, signal: AbortSignal): Promise<void> | undefined {
   const refreshing = internalsOf(session).session?.refresh();
-  if (refreshing === undefined) return;
-  try {
-    await untilAborted(refreshing, signal);
-    session.signal.throwIfAborted();
-  } catch (error) {
-    held.releaseAtOnce().catch(() => undefined);
-    throw error;
-  }
+  if (refreshing === undefined) return undefined;
+  return untilAborted(refreshing, signal)
+    .then(() => session.signal.throwIfAborted())
+    .catch((error: unknown) => {
+      held.releaseAtOnce().catch(() => undefined);
+      throw error;
+    });
 }
 
 /** One call's use of the shared session. The call must `leave` when it has finished. */
@@ -196,7 +205,9 @@ export class SessionUse {
     for (;;) {
       signal.throwIfAborted();
       this.#session = undefined;
-      const session = (this.#session = await this.#open(signal));
+      const session = await (this.#shared.current ?? this.#open(signal));
+      signal.throwIfAborted();
+      this.#session = session;
       // The heartbeat travels beside the request for the lock, so `refreshFor` rarely has to wait.
       void internalsOf(session).session?.refresh();
       try {
@@ -211,6 +222,7 @@ export class SessionUse {
   }
 
   async #open(signal: AbortSignal): Promise<Session> {
+    this.#shared.openers += 1;
     try {
       return await untilAborted(this.#shared.open(signal), signal);
     } catch (error) {
@@ -218,6 +230,8 @@ export class SessionUse {
       const drain = drainOf(this.#client);
       if (drain.isOverdue && isPassing(error)) drain.refuseLocks();
       throw error;
+    } finally {
+      this.#shared.openers -= 1;
     }
   }
 }

@@ -17,7 +17,16 @@ export function untilAborted<T>(promise: Promise<T>, signal: AbortSignal | undef
   if (signal === undefined) return promise;
   return new Promise((resolve, reject) => {
     const leave = onAbort(signal, () => reject(signal.reason as Error));
-    void promise.then(resolve, reject).then(leave);
+    promise.then(
+      (value) => {
+        leave();
+        resolve(value);
+      },
+      (error: Error) => {
+        leave();
+        reject(error);
+      },
+    );
   });
 }
 

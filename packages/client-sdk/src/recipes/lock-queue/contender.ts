@@ -71,7 +71,8 @@ type End =
 export class Contender implements OwnZnode {
   readonly #session: Session;
   readonly #terms: QueueTerms;
-  readonly #ahead: PlacesAhead;
+  /** Undefined if the queue was empty, because that entry never waits. */
+  readonly #ahead: PlacesAhead | undefined;
   readonly path: string;
   /** The zxid that created the entry. It increases from holder to holder: the fencing token. */
   readonly czxid: bigint;
@@ -94,8 +95,9 @@ export class Contender implements OwnZnode {
     this.czxid = own.czxid;
     this.#seenAt = own.czxid;
     this.#countBefore = own.countBefore;
-    this.#turn = own.turn;
     this.#isFirst = own.countBefore === 0;
+    if (this.#isFirst) return;
+    this.#turn = own.turn;
     this.#ahead = new PlacesAhead(session, terms.folder, own, terms.waitsFor);
   }
 
@@ -127,13 +129,12 @@ export class Contender implements OwnZnode {
     seen?: Front,
   ): Promise<Contender | undefined> {
     signal?.throwIfAborted();
-    const joining = takePlace(session, terms, mayAwaitTurn, seen).then(
-      (own) => own && new Contender(session, terms, own),
-    );
+    const joining = takePlace(session, terms, mayAwaitTurn, seen);
     try {
-      return await untilAborted(joining, signal);
+      const own = await untilAborted(joining, signal);
+      return own && new Contender(session, terms, own);
     } catch (error) {
-      joining.then((late) => late?.leave()).catch(() => undefined);
+      joining.then((late) => late && giveBack(session, late)).catch(() => undefined);
       throw error;
     }
   }
@@ -148,7 +149,8 @@ export class Contender implements OwnZnode {
   /** Waits until no entry blocks this one. False if another client deleted this entry meanwhile. */
   async untilFree(signal: AbortSignal | undefined): Promise<boolean> {
     if (!this.#isFirst && !(await this.#untilUnblocked(signal))) return false;
-    if (this.#terms.isInternal !== true) await takeOver(this.#session, this.#terms.folder, { signal });
+    const catchingUp = this.#terms.isInternal ? undefined : takeOver(this.#session, this.#terms.folder, { signal });
+    if (catchingUp !== undefined) await catchingUp;
     return true;
   }
 
@@ -160,7 +162,7 @@ export class Contender implements OwnZnode {
     // the session's other calls would wait for seconds behind those reads.
     let triesGuess = this.#turn !== undefined && this.#countBefore >= LOOK;
     while (!this.#isFirst) {
-      const guess = this.#hasWaited ? undefined : this.#ahead.guess(this.#countBefore);
+      const guess = this.#hasWaited ? undefined : this.#ahead!.guess(this.#countBefore);
       this.#hasWaited = true;
       const ahead = guess ?? (await untilAborted(this.#look(triesGuess), signal));
       triesGuess = false;
@@ -199,10 +201,10 @@ export class Contender implements OwnZnode {
   }
 
   /** Deletes the entry. Does nothing if it is already gone. */
-  async leave(): Promise<void> {
+  leave(): Promise<void> {
     this.#removal?.ignore();
-    if (this.#isFirst && this.#hasWaited && (await this.#leaveMarked())) return;
-    await giveBack(this.#session, this);
+    if (!this.#isFirst || !this.#hasWaited) return giveBack(this.#session, this);
+    return this.#leaveMarked().then((hasLeft) => (hasLeft ? undefined : giveBack(this.#session, this)));
   }
 
   /**
@@ -236,8 +238,8 @@ export class Contender implements OwnZnode {
   }
 
   async #look(triesGuess = false): Promise<Ahead | undefined> {
-    const confirmed = triesGuess ? await this.#ahead.confirmGuess(this.#countBefore) : undefined;
-    const ahead = confirmed ?? (await this.#ahead.look());
+    const confirmed = triesGuess ? await this.#ahead!.confirmGuess(this.#countBefore) : undefined;
+    const ahead = confirmed ?? (await this.#ahead!.look());
     this.#session.signal.throwIfAborted();
     if (ahead === undefined) return undefined;
     this.#seenAt = ahead.zxid;
@@ -253,7 +255,7 @@ export class Contender implements OwnZnode {
     const watch = this.#session.watch(path, { ...INTERNAL_CALL, types: ['deleted'], from, stat: true });
     const events = watch[Symbol.asyncIterator]();
     try {
-      if (isGuess && !(await untilAborted(this.#ahead.isThere(path), signal))) return 'isUnknown';
+      if (isGuess && !(await untilAborted(this.#ahead!.isThere(path), signal))) return 'isUnknown';
       const next = await untilAborted(untilAborted(events.next(), this.#session.signal), signal);
       if (next.done === true) throw closedError();
       const event = next.value;

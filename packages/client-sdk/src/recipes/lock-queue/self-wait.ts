@@ -37,7 +37,7 @@ interface Waiter extends User {
 /** The holders and waiters of one lock in this process. */
 class LocalLock {
   readonly #holders = new Set<Holder>();
-  readonly #waiters = new Set<Waiter>();
+  #waiters: Set<Waiter> | undefined;
   readonly #path: string;
   readonly #onUnused: () => void;
   #joined = 0;
@@ -54,7 +54,7 @@ class LocalLock {
 
   wait(diagnostics: Diagnostics, permits: number): () => void {
     const task = enclosingTasks().find(({ path }) => path === this.#path);
-    return this.#join(this.#waiters, { diagnostics, order: this.#joined, task, permits });
+    return this.#join((this.#waiters ??= new Set()), { diagnostics, order: this.#joined, task, permits });
   }
 
   #join<T>(users: Set<T>, user: T): () => void {
@@ -63,7 +63,7 @@ class LocalLock {
     this.#checkLater();
     return () => {
       users.delete(user);
-      if (this.#waiters.size > 0) return;
+      if (this.#waiters?.size) return;
       clearTimeout(this.#timer);
       this.#timer = undefined;
       if (this.#holders.size === 0) this.#onUnused();
@@ -71,7 +71,7 @@ class LocalLock {
   }
 
   #checkLater(): void {
-    if (this.#timer !== undefined || this.#holders.size === 0) return;
+    if (this.#timer !== undefined || this.#holders.size === 0 || this.#waiters === undefined) return;
     const [first] = this.#waiters;
     const joined = this.#joined;
     this.#timer = first && backgroundTimeout(() => this.#check(joined), first.diagnostics.timeoutMs);
@@ -80,7 +80,7 @@ class LocalLock {
   /** Considers the users that had joined when the timer started. */
   #check(joined: number): void {
     const holders = [...this.#holders].filter(({ order }) => order < joined);
-    for (const waiter of this.#waiters) {
+    for (const waiter of this.#waiters ?? []) {
       const own = waiter.order < joined ? holders.filter((holder) => mayBeOwn(holder, waiter)) : [];
       if (own.length < waiter.permits || own.every(({ isReported }) => isReported)) continue;
       for (const holder of own) holder.isReported = true;

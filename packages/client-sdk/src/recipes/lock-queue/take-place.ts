@@ -67,9 +67,8 @@ export async function takePlace(
 ): Promise<OwnPlace | undefined> {
   const { folder, isParentRequired = false } = terms;
   const parent = folder.slice(0, folder.lastIndexOf('/'));
-  const known: Known = knownBy.get(session) ?? { parents: new Set(), folders: new Map() };
-  knownBy.set(session, known);
-  const { parents, folders } = known;
+  if (!knownBy.has(session)) knownBy.set(session, { parents: new Set(), folders: new Map() });
+  const { parents, folders } = knownBy.get(session)!;
   let missing =
     isParentRequired || parents.has(parent) || seen?.parent !== undefined ? [] : await missingAbove(session, folder);
   for (let isRecent = performance.now() < (folders.get(folder) ?? -Infinity) + RECENT_MS; ; isRecent = false) {
@@ -79,7 +78,8 @@ export async function takePlace(
       const turn = mayAwaitTurn ? internalsOf(session).session?.awaitTurn() : undefined;
       const result = await joined;
       if (seen !== undefined && result.branch === 'else') return undefined;
-      for (const each of [parents, folders]) if (each.size === KNOWN_MAX) each.clear();
+      if (parents.size === KNOWN_MAX) parents.clear();
+      if (folders.size === KNOWN_MAX) folders.clear();
       parents.add(parent);
       if (result.results[0]?.kind === 'existed') folders.set(folder, performance.now());
       return placeIn(result, terms, turn);
