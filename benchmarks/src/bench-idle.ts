@@ -3,13 +3,11 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Generator } from './compare/generators/generator.js';
-import { buildGrpcLoad, etcdVersion, findEtcd, type PeerOptions } from './compare/peers/find-peers.js';
+import { findPeers, type PeerOptions } from './compare/peers/find-peers.js';
 import { formatNumber } from './compare/report/tables.js';
 import { Cluster } from './compare/systems/cluster.js';
-import { etcdServers } from './compare/systems/etcd.js';
 import type { Usage } from './compare/systems/usage.js';
-import { buildZklPrograms } from './compare/systems/zkl-programs.js';
-import { zklServers } from './compare/systems/zkl.js';
+import { Toolbox } from './compare/toolbox.js';
 import { Cleanup } from './locks/cleanup.js';
 
 const SERVERS = 3;
@@ -22,29 +20,30 @@ export async function benchIdle(
   options: PeerOptions & { readonly seconds: number },
   print: (line: string) => void,
 ): Promise<void> {
-  const [etcd, load] = [
-    options.etcd ?? (await findEtcd(options.install, print)),
-    await buildGrpcLoad(options.install, print),
-  ];
-  print(`etcd ${etcdVersion(etcd)}; means of ${SERVERS} servers`);
+  const peers = await findPeers(print, options);
+  await using toolbox = await Toolbox.build(peers);
+  print(`etcd ${peers.etcd?.version ?? 'missing'}, ZooKeeper ${peers.zookeeper?.version ?? 'missing'}`);
   const ms = options.seconds * 1_000;
   await using cleanup = new Cleanup();
   const systems = [];
-  for (const kind of [zklServers((await buildZklPrograms(cleanup)).server), etcdServers(etcd)]) {
-    const cluster = await Cluster.start(kind, SERVERS);
+  for (const system of toolbox.systems) {
+    const load = toolbox.load(system);
+    const cluster = await Cluster.start(toolbox.servers(system), SERVERS);
     cleanup.defer(() => cluster[Symbol.asyncDispose]());
     const [endpoints = ''] = await cluster.endpoints();
-    const writes = { system: kind.system, endpoints, op: 'set', keys: KEYS };
+    const writes = { system, endpoints, op: 'set', keys: KEYS };
     const logFile = join(cluster.logFolder, 'generator.log');
     await using filler = Generator.start(load, { ...writes, mode: 'fill', count: KEYS }, logFile);
     await filler.next('end');
-    systems.push({ cluster, writes, logFile });
+    systems.push({ cluster, load, writes, logFile });
   }
   // V8 compiles the code of heartbeats and timers during the first minutes.
   await sleep(3 * ms);
-  print('| system | load | resident memory (MB) | CPU (% of a core) | disk writes (MB a day) |');
-  for (const { cluster, writes, logFile } of systems) {
+  print('| system | load | resident memory (MB) | CPU (% of a core) | disk writes (MB a day) | CPU of all servers |');
+  for (const { cluster, load, writes, logFile } of systems) {
     print(`| ${writes.system} | none | ${await observe(cluster, ms)} |`);
+    // ZooKeeper's generator first warms up under full load, which would change the servers' memory.
+    if (writes.system === 'zookeeper') continue;
     await using writer = Generator.start(load, { ...writes, mode: 'load', rate: 1, ms }, logFile);
     await writer.next('start');
     print(`| ${writes.system} | a write a second | ${await observe(cluster, ms)} |`);
@@ -59,10 +58,9 @@ async function observe(cluster: Cluster, ms: number): Promise<string> {
   const written = writtenBytes(cluster.logFolder) - writtenBefore;
   const sum = (all: Map<number, Usage>, name: keyof Usage): number =>
     [...all.values()].reduce((total, usage) => total + usage[name], 0);
-  const cpuMs = sum(after, 'cpuMs') - sum(before, 'cpuMs');
-  return [sum(after, 'residentBytes') / 1e6, (100 * cpuMs) / ms, (DAY_MS * written) / ms / 1e6]
-    .map((total) => formatNumber(total / SERVERS))
-    .join(' | ');
+  const cpuPercent = (100 * (sum(after, 'cpuMs') - sum(before, 'cpuMs'))) / ms;
+  const totals = [sum(after, 'residentBytes') / 1e6, cpuPercent, (DAY_MS * written) / ms / 1e6];
+  return [...totals.map((total) => total / SERVERS), cpuPercent].map((value) => formatNumber(value)).join(' | ');
 }
 
 /**

@@ -5,7 +5,7 @@ import type * as Sdk from '@zkl/client-sdk';
 /** What the benchmark sends to an instance. */
 export type InstanceCommand =
   | { readonly kind: 'set'; readonly rows: readonly Sdk.JobDefinition[] }
-  | { readonly kind: 'close' | 'measure' };
+  | { readonly kind: 'close' | 'measure' | 'collect' };
 
 /** The start of a run. */
 export interface JobStart {
@@ -21,6 +21,8 @@ export interface InstanceReport {
   /** The longest delay of the event loop since the previous report. */
   readonly blockedMs: number;
   readonly rssBytes: number;
+  /** The heap after a full garbage collection, for `collect`. Otherwise 0. */
+  readonly heapBytes: number;
 }
 
 const RUN_MS = 500;
@@ -42,10 +44,19 @@ setInterval(() => {
   tickedMs = performance.now();
 }, TICK_MS);
 
+function liveHeapBytes(): number {
+  globalThis.gc!();
+  // This pause is the benchmark's own.
+  tickedMs = performance.now();
+  return process.memoryUsage().heapUsed;
+}
+
 async function onCommand(command: InstanceCommand): Promise<void> {
   if (command.kind === 'set') jobs.set(command.rows);
   if (command.kind === 'close') await client.close();
-  const report: InstanceReport = { starts: starts.splice(0), blockedMs, rssBytes: process.memoryUsage.rss() };
+  const rssBytes = process.memoryUsage.rss();
+  const heapBytes = command.kind === 'collect' ? liveHeapBytes() : 0;
+  const report: InstanceReport = { starts: starts.splice(0), blockedMs, rssBytes, heapBytes };
   blockedMs = 0;
   process.send?.(report);
 }

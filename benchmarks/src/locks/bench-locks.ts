@@ -84,7 +84,7 @@ async function benchClusters(
     if (peer !== undefined) contestants.push(peer);
   }
 
-  const columns = await measureColumns([...contestants, ...contestants.flatMap(plainWrites)], rows, options, print);
+  const columns = await measureColumns([...contestants, ...contestants.flatMap(writesAlone)], rows, options, print);
   if (columns.size > 0) {
     print(`\nLocks, or pairs of writes, per second: medians of ${rounds} rounds of ${options.seconds} s\n`);
     for (const line of lockTable(columns, pairs)) print(line);
@@ -102,9 +102,11 @@ async function benchClusters(
 }
 
 /** Two writes in place of a lock, which are measured in the same rounds as the free locks. */
-function plainWrites({ name, write }: Contestant): Contestant[] {
-  if (write === undefined) return [];
-  return [{ name: `${name}: two plain writes`, canWait: false, withLock: (key) => write(key).then(() => write(key)) }];
+function writesAlone({ name, write, transactions }: Contestant): Contestant[] {
+  const plain = write && ((key: number) => write(key).then(() => write(key)));
+  return Object.entries({ "the lock's two transactions": transactions, 'two plain writes': plain }).flatMap(
+    ([what, withLock]) => (withLock ? [{ name: `${name}: ${what}`, canWait: false, withLock }] : []),
+  );
 }
 
 async function measureColumns(

@@ -15,6 +15,8 @@ export interface Contestant {
   readonly drain?: ((waiters: number) => Promise<number>) | undefined;
   /** A plain write to the key with this number. A free lock cannot be faster than two of them. */
   readonly write?: ((key: number) => Promise<unknown>) | undefined;
+  /** The writes that take and release a free lock, without the client's other work for it. */
+  readonly transactions?: ((lock: number) => Promise<unknown>) | undefined;
 }
 
 /** What contestants are made with. */

@@ -30,11 +30,20 @@ export async function zklLocks(
     return performance.now() - beginMs;
   };
   await Promise.all(Array.from({ length: CALLERS_MAX }, (_, key) => client.create(`/plain-${key}`, null)));
+  const session = await client.session();
+  const transactions = async (lock: number): Promise<unknown> => {
+    const parent = `/plain-${lock}`;
+    const join = session.transaction().exists(parent).create(`${parent}/lock-`, null, { mode: 'ephemeralSequential' });
+    const { results, zxid } = await join.commit();
+    const { path } = results[1] as { readonly path: string };
+    return await session.transaction().when(path, { czxid: zxid }).delete(path).commit();
+  };
   return {
     name,
     canWait: true,
     withLock: (lock, work) => withLock(client, `/locks/${lock}`, work),
     write: (key) => client.set(`/plain-${key}`, 'value'),
+    transactions,
     drain,
   };
 }

@@ -26,7 +26,9 @@ export async function benchSchedules(options: SchedulesOptions, print: (line: st
   const stepMsMax = options.stepSeconds * 1_000;
   const rowsOf = options.equal === true ? equalRows : variedRows;
   const previous = new Map<string, Step>();
-  print('| jobs | step | s | CPU of servers, s | of instances, s | blocked, s | RSS, MB | expired sessions | result |');
+  print(
+    '| jobs | step | s | CPU of servers, s | of instances, s | blocked, s | RSS, MB | heap, MB | expired sessions | result |',
+  );
   for (const count of options.jobs)
     await withCluster({ servers: options.servers }, async (cluster) => {
       const { endpoints } = cluster;
@@ -52,6 +54,7 @@ function cellsOf(step: Step, previous: Step | undefined): (string | number)[] {
     cpu('instancesCpuMs'),
     seconds(step.blockedMs),
     Math.round(step.rssBytes / 1e6),
+    Math.round(step.heapBytes / 1e6),
     step.expiredSessions,
     step.result,
   ];

@@ -8,7 +8,7 @@ export class JobService implements Disposable {
   readonly starts: (JobStart & { readonly instance: ChildProcess })[] = [];
   readonly #program: string;
   readonly #args: readonly string[];
-  #peaks = { blockedMs: 0, rssBytes: 0 };
+  #peaks = { blockedMs: 0, rssBytes: 0, heapBytes: 0 };
 
   constructor(program: string, args: readonly string[]) {
     this.#program = program;
@@ -16,7 +16,7 @@ export class JobService implements Disposable {
   }
 
   start(): ChildProcess {
-    const instance = fork(this.#program, this.#args, { execArgv: [] });
+    const instance = fork(this.#program, this.#args, { execArgv: ['--expose-gc'] });
     this.instances.push(instance);
     return instance;
   }
@@ -29,7 +29,7 @@ export class JobService implements Disposable {
   /** The highest values of any instance since the previous call. */
   takePeaks(): Omit<InstanceReport, 'starts'> {
     const peaks = this.#peaks;
-    this.#peaks = { blockedMs: 0, rssBytes: 0 };
+    this.#peaks = { blockedMs: 0, rssBytes: 0, heapBytes: 0 };
     return peaks;
   }
 
@@ -37,10 +37,11 @@ export class JobService implements Disposable {
     for (const instance of this.instances) instance.kill('SIGKILL');
   }
 
-  #note(instance: ChildProcess, { starts, blockedMs, rssBytes }: InstanceReport): void {
+  #note(instance: ChildProcess, { starts, blockedMs, rssBytes, heapBytes }: InstanceReport): void {
     for (const start of starts) this.starts.push({ ...start, instance });
     this.#peaks.blockedMs = Math.max(this.#peaks.blockedMs, blockedMs);
     this.#peaks.rssBytes = Math.max(this.#peaks.rssBytes, rssBytes);
+    this.#peaks.heapBytes = Math.max(this.#peaks.heapBytes, heapBytes);
   }
 }
 

@@ -24,6 +24,8 @@ export interface Step {
   readonly instancesCpuMs: number;
   readonly blockedMs: number;
   readonly rssBytes: number;
+  /** The largest heap at the end of the step, without garbage. */
+  readonly heapBytes: number;
   readonly expiredSessions: number;
   readonly result: string;
 }
@@ -77,11 +79,15 @@ export class JobTrial {
     const startMs = performance.now();
     this.#deadlineMs = startMs + this.#parts.stepMsMax;
     const result = (await step()) ?? '';
-    return {
-      name,
+    const times = {
       wallMs: performance.now() - startMs,
       serversCpuMs: (await this.#servers.read()) - serversMs,
       instancesCpuMs: (await this.#instances.read()) - instancesMs,
+    };
+    await this.#parts.service.send({ kind: 'collect' });
+    return {
+      name,
+      ...times,
       ...this.#parts.service.takePeaks(),
       expiredSessions: this.#sessions.size - this.#started - expired,
       result,
