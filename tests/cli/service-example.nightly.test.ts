@@ -8,6 +8,7 @@ import { beforeAll, expect, onTestFailed, test } from 'vitest';
 import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import { openDatabase, postgresBin } from '../support/postgres.js';
 import { until } from '../support/until.js';
+import { expectQuietDuring, idle } from './quiet-status.js';
 
 const cwd = fileURLToPath(new URL('../../examples/service', import.meta.url));
 const START_TIMEOUT_MS = 240_000;
@@ -144,8 +145,11 @@ test.for(['PGlite', 'PostgreSQL'])(
       variables.DATABASE_URL = `postgres://postgres@${encodeURIComponent(options.host)}/postgres`;
     }
     const service = await startService(cleanup, variables);
-    await checkRequests(service);
-    await checkBusyAccountAndFee(service);
+    await expectQuietDuring([service.last('zkl is at')!], async () => {
+      await checkRequests(service);
+      await checkBusyAccountAndFee(service);
+      await idle();
+    });
     await checkFaults(service);
     expect(await service.stop()).toBe(0);
 
