@@ -42,7 +42,7 @@ export class FrameOutput {
     return this.#earlierBytes + this.frames.length + (this.isBlocked ? this.#socket.writableLength : 0);
   }
 
-  /** The unsent bytes that wait for the server and not for the client, in logs that others share. */
+  /** The bytes of shared events that wait for the server, and not for the client. */
   get sharedBytes(): number {
     return this.isBlocked ? 0 : this.#eventBytes;
   }
