@@ -1,3 +1,4 @@
+import { setTimeout as delay } from 'node:timers/promises';
 import type { Client, ClusterMembers, ServerStatus, ZklError } from '@zkl/client-sdk';
 import { partsOf, witnessOfLeader } from '@zkl/client-sdk/internal';
 import {
@@ -12,6 +13,8 @@ import { changedList, newestList } from '../cluster/member-list.js';
 
 /** How long a server that has reported its status may take for a further response. */
 const FOLLOW_UP_TIMEOUT_MS = 2_000;
+/** Time for a slow disk to be measured. It is above the 400 ms for which an overview is reused. */
+const DISK_WAIT_MS = 500;
 
 export interface ReadStatusOptions {
   readonly signal: AbortSignal;
@@ -19,7 +22,7 @@ export interface ReadStatusOptions {
   readonly timeoutMs?: number | undefined;
   /** How long a server may scan its data for problems. Undefined if problems are not wanted. */
   readonly scanWaitMs?: number | undefined;
-  /** Whether to ask a server directly if its report was too late for the overview. */
+  /** Whether to ask a server directly if its report, or its disk, was too late for the overview. */
   readonly asksAgain?: boolean;
   /** The user gave no endpoints. */
   readonly hasDefaultEndpoints: boolean;
@@ -89,11 +92,12 @@ export async function readStatus(client: Client, options: ReadStatusOptions): Pr
   const rows = kept.map((row) => (isRunning(row) ? withReportedStatus(row, overview) : row));
   const { isChanging, ...quorum } = quorumOf(rows, overview);
   const groups = groupByHistory(rows).map((group) => statusesOf(group.rows).map(({ serverId }) => serverId));
-  const late = overview && options.asksAgain ? await readLateReports(client, statuses, overview, signal) : [];
+  const completed =
+    overview && options.asksAgain ? await withLateReports(client, statuses, overview, signal) : undefined;
   const facts: ClusterFacts = {
     ...quorum,
     nowMs: Date.now(),
-    reports: [...(overview?.reports ?? []), ...late],
+    reports: completed ?? overview?.reports ?? [],
     level: overview?.level,
     data,
     ...(groups.length > 1 && { separateClusters: groups }),
@@ -101,19 +105,25 @@ export async function readStatus(client: Client, options: ReadStatusOptions): Pr
   return { rows, facts, isChanging, failure: failures[0] };
 }
 
-/** An overview waits only briefly for each server, so it often lacks one that is overloaded. */
-async function readLateReports(
+/**
+ * An overview waits only briefly for each server, and each server for its disk. So it often lacks
+ * a server that is overloaded, and the free space of a disk that is slow.
+ */
+async function withLateReports(
   client: Client,
   statuses: readonly ServerStatus[],
-  overview: FullOverview,
+  { reports }: FullOverview,
   signal: AbortSignal,
 ): Promise<FullOverview['reports']> {
-  const missing = statuses.filter(({ serverId }) => overview.reports.every((report) => report.serverId !== serverId));
-  const reports = missing.map(async ({ serverId, address }) => {
+  const asked = statuses.map(async ({ serverId, address }) => {
+    const first = reports.find((report) => report.serverId === serverId);
+    if (first !== undefined && first.diagnostics?.diskSizeBytes !== 0) return [];
+    if (first !== undefined) await delay(DISK_WAIT_MS, undefined, { signal }).catch(() => undefined);
     const own = await readOverview(client, { signal, address, timeoutMs: FOLLOW_UP_TIMEOUT_MS }).catch(() => undefined);
     return own?.reports.filter((report) => report.serverId === serverId) ?? [];
   });
-  return (await Promise.all(reports)).flat();
+  const late = (await Promise.all(asked)).flat();
+  return [...new Map([...reports, ...late].map((report) => [report.serverId, report])).values()];
 }
 
 /**
