@@ -1,6 +1,9 @@
+import fs from 'node:fs/promises';
+import { syncBuiltinESMExports } from 'node:module';
+import { setTimeout as delay } from 'node:timers/promises';
 import { createClient, isZklError, Lock, Queue } from '@zkl/client-sdk';
 import { readDataFacts } from '@zkl/client-sdk/internal/problems';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { fileWith, POLICY, startGuarded, tokenOf } from '../auth/support.js';
 import { zkl } from '../cli/run-zkl.js';
 import { Cleanup } from '../support/cleanup.js';
@@ -160,4 +163,27 @@ it.each([
   expect(warnings()).toBe(count);
   await cluster.serve([1]);
   expect(warnings()).toBe(2 * count);
+});
+
+it('`--check` finds a full disk that is too slow for the first overview', async () => {
+  await using cleanup = new Cleanup();
+  const { baseUrl } = await startServer(cleanup);
+  const full = { ...(await fs.statfs('.')), blocks: 1_000, bfree: 10, bavail: 10 };
+  const statfs = vi.spyOn(fs, 'statfs').mockImplementation(() => delay(150, full));
+  syncBuiltinESMExports();
+  cleanup.add(() => {
+    statfs.mockRestore();
+    syncBuiltinESMExports();
+  });
+  const { code, stdout } = await zkl(['status', '--check', '--endpoints', baseUrl]);
+  expect([code, stdout]).toEqual([1, expect.stringContaining('99 % full')]);
+});
+
+it('`--wait` ends after the timeout of the connection string, or of the shell', async () => {
+  const endpoint = `127.0.0.1:${await freePort()}`;
+  const results = await Promise.all([
+    zkl(['status', '--wait', '--endpoints', `zkl://${endpoint}?timeoutMs=300`]),
+    zkl(['--endpoints', endpoint, '--timeout', '300'], { stdin: 'status --wait\n' }),
+  ]);
+  for (const { code, stderr } of results) expect([code, stderr]).toEqual([1, expect.stringContaining('after 300 ms')]);
 });

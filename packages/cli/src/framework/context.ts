@@ -29,6 +29,8 @@ export interface Settings {
   readonly server?: number | undefined;
   /** The deadline of each call, in ms. Default 10,000. */
   readonly timeoutMs: number;
+  /** The same, if the user has chosen it, by a flag or in the connection string. */
+  readonly givenTimeoutMs?: number | undefined;
   readonly access?: Access | undefined;
   /** The chroot and the remaining options of the connection string. */
   readonly clientOptions?: Partial<NodeClientOptions> | undefined;

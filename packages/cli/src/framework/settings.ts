@@ -21,9 +21,10 @@ const CLUSTER_FLAGS = [
 export function toSettings(flags: GlobalOptions, variables: NodeJS.ProcessEnv): Settings {
   const text = flags.endpoints ?? clientVariable(variables, 'ZKL_ENDPOINTS');
   const parsed: Partial<NodeClientOptions> = text === undefined ? {} : parsers.endpoints(text);
-  const { endpoints, server, timeoutMs = 10_000, tls, credentials, ...clientOptions } = parsed;
+  const { endpoints, server, timeoutMs, tls, credentials, ...clientOptions } = parsed;
   const query = { ...tls, ...credentials } as Access;
   const given: GlobalOptions = { ...query, ...flags };
+  const givenTimeoutMs = flags.timeout ?? timeoutMs;
   return {
     endpoints,
     folder: flags.folder,
@@ -35,7 +36,8 @@ export function toSettings(flags: GlobalOptions, variables: NodeJS.ProcessEnv): 
       return value === undefined ? [] : [[flag, value]];
     }),
     server: flags.server ?? server,
-    timeoutMs: flags.timeout ?? timeoutMs,
+    timeoutMs: givenTimeoutMs ?? 10_000,
+    givenTimeoutMs,
     access: accessOf(flags, query, variables),
     clientOptions,
   };

@@ -88,7 +88,8 @@ export async function showStatus(context: Context, flags: StatusFlags): Promise<
 }
 
 async function waitUntilCaughtUp(context: Context): Promise<void> {
-  const { connection, output, signal: interrupt, timeoutMs = WAIT_TIMEOUT_MS } = context;
+  const { connection, output, signal: interrupt } = context;
+  const timeoutMs = context.timeoutMs ?? connection.settings.givenTimeoutMs ?? WAIT_TIMEOUT_MS;
   const hasDefaultEndpoints = connection.settings.endpoints === undefined;
   const end = new AbortController();
   const { signal } = end;
