@@ -4,6 +4,8 @@
 export const PAUSE_MS_MAX = 2_000;
 /** The same while there is other evidence that a command continues, such as after an election. */
 export const SLOW_PAUSE_MS_MAX = 60_000;
+/** A pause this many times as long as all others is not one of the same command. */
+export const PACE_FACTOR = 10;
 /** A person may delete this many siblings in a row. More are a loop, however slow. */
 const MANUAL_MAX = 3;
 
@@ -35,8 +37,8 @@ export function joinLoops<T extends Step>(
       const isEmpty = !hasChildren(steps[0]!.parent!);
       const isLong = pauseMs(steps[0]!, steps.at(-1)!) > SLOW_PAUSE_MS_MAX;
       const isThird = index >= 2 && runs.slice(index - 2, index).every(({ length }) => 2 * length >= steps.length);
-      const loop =
-        isThird || (isLong && !isEmpty) ? 'recurring' : isEmpty && !isLong && index < 2 ? 'emptying' : 'finite';
+      const isWhole = isEmpty && !isLong && index < 2 && endsAtItsPace(steps);
+      const loop = isThird || (isLong && !isEmpty) ? 'recurring' : isWhole ? 'emptying' : 'finite';
       for (const step of steps) loops.set(step, { steps, loop });
     }
   return all.flatMap((step) => {
@@ -59,6 +61,13 @@ function runsOf<T extends Step>(steps: readonly T[]): Iterable<T[][]> {
     found.set(key, runs);
   }
   return found.values();
+}
+
+/** A last step that comes late may be a mistake by hand, on the only child that a cleanup left. */
+function endsAtItsPace(steps: readonly Step[]): boolean {
+  const pauses = steps.slice(1).map((step, at) => pauseMs(steps[at]!, step));
+  const last = pauses.pop() ?? 0;
+  return last <= PAUSE_MS_MAX || pauses.some((pause) => last <= PACE_FACTOR * pause);
 }
 
 function pauseMs(earlier: Step, later: Step): number {

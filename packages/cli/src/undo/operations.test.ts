@@ -257,6 +257,19 @@ describe('a loop of deletions', () => {
     expect(log.undo()).toMatchObject({ at: log.zxid - 1n, isIncomplete: true });
   });
 
+  it.each([
+    [1, 9_000, false],
+    [1, 1_000, true],
+    [3_000, 9_000, true],
+  ])('with pauses of %i ms, whose last child goes %i ms later, is taken back whole: %s', (pauseMs, lateMs, isWhole) => {
+    const log = new Log();
+    log.empty = ['/app'];
+    log.each(many(5, '-/app/a'), pauseMs);
+    log.timeMs += lateMs;
+    const at = log.write('-/app/last');
+    expect(log.undo()).toMatchObject({ at: isWhole ? EPOCH : at, isIncomplete: !isWhole });
+  });
+
   it('continues across other writes, but not across callers', () => {
     const log = new Log();
     log.each(many(5, '-/app/a').flatMap((change) => ['=/app/x', change]));

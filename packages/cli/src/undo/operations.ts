@@ -5,7 +5,7 @@
 import type { ChangeListing, PastChange } from '@zkl/client-sdk/internal';
 import { epochOf } from '../base/zxid.js';
 import { isBelow, parentOf } from '../transfer/entry.js';
-import { joinLoops, type Loop, PAUSE_MS_MAX, SLOW_PAUSE_MS_MAX, type Step } from './loops.js';
+import { joinLoops, type Loop, PACE_FACTOR, PAUSE_MS_MAX, SLOW_PAUSE_MS_MAX, type Step } from './loops.js';
 
 /** The changes of one zxid. */
 export interface Write extends Pick<PastChange, 'zxid' | 'timeMs' | 'caller'> {
@@ -33,7 +33,6 @@ const LARGE_CHANGES = 256;
 const LARGE_BYTES = 2 * 1024 * 1024;
 /** From this many writes on, an operation has a pace, and a much longer pause ends it. */
 const PACE_WRITES = 10;
-const PACE_FACTOR = 10;
 /** How many operations may come between two transactions of one command. */
 const BETWEEN_MAX = 1_000;
 /** `apply` ends a transaction at 1,024 operations, or up to four before that. */
