@@ -32,7 +32,12 @@ const address = `ws://${hostInUrl}:${(server.address() as AddressInfo).port}`;
 const route = createRouter<Room>(client, address, async (name, held, serve) => {
   const room = new Room(held, await store.load(name, held.token));
   serve(room);
-  await room.run((all) => store.save(name, all, held.token), Number(IDLE_MS));
+  try {
+    await room.run((all) => store.save(name, all, held.token), Number(IDLE_MS));
+  } catch (error) {
+    console.error('cannot save the room %j: %s', name, String(error));
+    throw error;
+  }
 });
 
 async function handle(request: Request): Promise<Reply> {

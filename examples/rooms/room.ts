@@ -67,6 +67,7 @@ export class Room {
       }
     } catch (error) {
       for (const { reject } of this.#senders) reject(error);
+      throw error;
     } finally {
       // No await comes between the last check and this, so no sender is left.
       this.#isClosed = true;
