@@ -62,7 +62,7 @@ test('`locks` lists contended locks first, even from beyond its limit, but not w
   expect(await pathsOf()).toEqual(['/many/z', '/many/a', '/many/b', '/many/c']);
   expect(await pathsOf('--limit', '2')).toEqual(['/many/z', '/many/a']);
   expect(await pathsOf('--limit', '2', '--json')).toEqual(['/many/a', '/many/b']);
-  expect((await run('locks', '/many', '--limit', '2')).stdout).toContain('stopped at 2 locks');
+  expect((await run('locks', '/many', '--limit', '2')).stderr).toContain('stopped at 2 locks');
 });
 
 test('`locks` calls a lease a lease, and keeps its fields in JSON', async () => {

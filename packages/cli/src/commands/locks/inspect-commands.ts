@@ -114,12 +114,15 @@ async function locks(
   const items = output.json ? byPath : contendedFirst([...byPath, ...beyond]).slice(0, byPath.length);
   const deadlocks = findDeadlocks(items).map((group) => group.map((lock) => lock.path));
   if (output.json) for (const lock of items) output.answer({ command: 'locks', ...jsonLock(lock) }, () => '');
+  // On standard error, so that a filter such as grep cannot hide it.
+  if (more && !output.json)
+    output.note(output.style.warn(`stopped at ${countOf(items.length, 'lock', 'locks')}: raise --limit`));
   await answerReport(context, { command: 'locks', locks: items.length, more, deadlocks }, () => {
     if (items.length === 0) return `no ${contended ? 'contended ' : ''}locks at or below ${showName(path)}`;
     const count = countOf(items.length, 'lock', 'locks');
     return [
       formatLocks(items, output.style, output.columns),
-      more ? output.style.warn(`stopped at ${count}; there may be more: see --limit`) : count,
+      more ? `${count}; there may be more: see --limit` : count,
       ...items.flatMap((lock) => {
         const note = conflictNote(lock);
         return note === undefined ? [] : output.style.bad(`${showName(lock.path)}: ${note}`);

@@ -100,6 +100,14 @@ it.each<[string, Partial<ClusterFacts>, string[]]>([
   expect(problemsOf(factsOf(fields)).map(({ name }) => name)).toEqual(names);
 });
 
+it('does not advise a restore if the only address gives no response', () => {
+  const { message, remedy } = problemsOf(factsOf({ members: [down(0)], leaderId: 0 }))[0]!;
+  expect([message, remedy]).toEqual([
+    expect.stringMatching(/^no leader is known/),
+    expect.not.stringContaining('restore'),
+  ]);
+});
+
 it('keeps a path text in the message, and one word in the remedy', () => {
   const data = dataOf({ failedJobCount: 3, failedJobs: [{ path: '/a ID "zkl b\u202e', message: 'x\ny' }] });
   const [job, rest] = problemsOf(factsOf({ data }), (command) => command.replace('zkl ', 'npx zkl '));

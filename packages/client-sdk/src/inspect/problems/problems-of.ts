@@ -96,6 +96,12 @@ function findAll(facts: ClusterFacts): Found[] {
 function noLeader({ members, isLocal }: ClusterFacts): Found[] {
   const voters = members.filter(({ role }) => role === 'voter');
   const absent = voters.filter(({ status }) => status === undefined);
+  if (!isLocal && members.length === 1 && absent[0]?.serverId === 0) {
+    // The server has never named its members, so the others may well be serving.
+    const message = `no leader is known: no response from ${located(absent[0])}, the only address`;
+    const remedy = 'Start that server if it is down. If the cluster has more servers, give all their addresses.';
+    return [{ name: 'ZklNoLeader', servers: [], message, remedy }];
+  }
   const cause =
     absent.length === 0
       ? 'all voters respond, but have not elected one'
