@@ -11,7 +11,11 @@ import (
 const (
 	address              = "10.0.0.1:8080"
 	ephemeralsPerSession = 1000
-	defaultTimeout       = 10 * time.Second
+	// The peers pause for so long in these scenes that a usual timeout would end the sessions.
+	longTimeout   = 40 * time.Second
+	expiryTimeout = 20 * time.Second
+	// Their clients send this often with a timeout of 10 s.
+	heartbeatInterval = 10 * time.Second / 3
 )
 
 // session is a client with its own connection: a lease of etcd, or a session of ZooKeeper.
@@ -36,7 +40,7 @@ func openSession(given options, index int, timeout time.Duration, onEvent func()
 
 // openObserver opens a session that outlasts the measurement, and creates the parents.
 func openObserver(given options, parents ...string) session {
-	observer := openSession(given, 0, 4*defaultTimeout, nil)
+	observer := openSession(given, 0, longTimeout, nil)
 	go beat(observer, time.Second, nil)
 	for _, parent := range parents {
 		observer.makeParent(parent)
@@ -79,12 +83,12 @@ func runDeploy(given options) {
 	incomplete.Add(len(instances))
 	parallel(32, len(instances), func(i int) {
 		seen := 0
-		instances[i] = openSession(given, i, defaultTimeout, func() {
+		instances[i] = openSession(given, i, longTimeout, func() {
 			if seen++; seen == len(instances) {
 				incomplete.Done()
 			}
 		})
-		go beat(instances[i], time.Second, nil)
+		go beat(instances[i], heartbeatInterval, nil)
 		instances[i].watch("/service")
 	})
 	start := awaitStart()
@@ -98,20 +102,19 @@ func runDeploy(given options) {
 // runExpiry lets sessions expire that own `count` keys in all, of which one for each session is a
 // lock. It reports the time from their deadline until the last lock is free.
 func runExpiry(given options) {
-	timeout := time.Duration(given.number("timeout-ms", 4000)) * time.Millisecond
 	observer := openObserver(given, "/held", "/owned")
 	sessions := (given.number("count", 200000) + ephemeralsPerSession - 1) / ephemeralsPerSession
 	silence := make(chan struct{})
 	parallel(4, sessions, func(i int) {
-		s := openSession(given, i, timeout, nil)
-		go beat(s, time.Second, silence)
+		s := openSession(given, i, expiryTimeout, nil)
+		go beat(s, heartbeatInterval, silence)
 		paths := []string{fmt.Sprintf("/held/%d", i)}
 		for at := 1; at < ephemeralsPerSession; at++ {
 			paths = append(paths, fmt.Sprintf("/owned/item-%08x", uint32(i*ephemeralsPerSession+at)*2654435761))
 		}
 		s.own(paths, "")
 	})
-	deadline := awaitStart().Add(timeout)
+	deadline := awaitStart().Add(expiryTimeout)
 	if observer.count("/held") != sessions {
 		fail("a session expired before the measurement")
 	}

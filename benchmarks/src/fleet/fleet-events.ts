@@ -9,7 +9,7 @@ import { untilDelivered, type Fleet } from './fleet.js';
 
 export const EPHEMERALS_PER_SESSION = 1_000;
 /** ZooKeeper grants no less than 4 s. */
-export const EXPIRY_TIMEOUT_MS = 4_000;
+const EXPIRY_TIMEOUT_MS = 4_000;
 
 const ADDRESS = Buffer.from('10.0.0.1:8080');
 const DEFAULT_TIMEOUT_MS = 10_000;

@@ -1,4 +1,3 @@
-import { EXPIRY_TIMEOUT_MS } from '../../fleet/fleet-events.js';
 import { fill, numberOf, withGenerator, withServers, type Bench } from '../bench.js';
 import type { Generator } from '../generators/generator.js';
 import type { Metrics } from '../results.js';
@@ -26,7 +25,7 @@ function rowOf(mode: string, size: 'instances' | 'ephemerals'): RowGroup {
         await fill(bench, cluster, { op: 'set', count: bench.settings.warmupSeconds * WARMUP_WRITES_PER_SECOND });
         const launch = productOf(system) === 'zkl' ? undefined : bench.toolbox.foreignLoad;
         const connections = launch === undefined ? 1 : 0;
-        const args = { mode, system, connections, count: bench.settings[size], 'timeout-ms': EXPIRY_TIMEOUT_MS };
+        const args = { mode, system, connections, count: bench.settings[size] };
         const measure = (fleet: Generator): Promise<Metrics> => observe(bench, cluster, fleet);
         record(mode, await withGenerator(bench, cluster, args, measure, { launch, to: 'all' }));
       }),
