@@ -10,6 +10,7 @@ import {
 import { IMPLICIT_MARKER } from '@zkl/wire/internal';
 import { attempt } from '../../base/attempt.js';
 import { isImplicitContainer } from '../../base/implicit-container.js';
+import { isInternalCall } from '../../base/internal-call.js';
 import { checkArguments, checkCallOptions } from '../../base/options/call-arguments.js';
 import { INTERNALS, type Internals } from '../internals.js';
 import type { Caller } from '../../engine/caller.js';
@@ -141,9 +142,14 @@ export class TransactionBuilder implements Transaction {
     return this.#add({ kind: 'exists', path: this.#rooted(path) });
   }
 
-  async commit(options: CallOptions = {}, extra?: unknown): Promise<TransactionResult> {
-    checkArguments('commit(options)', options, extra);
-    const result = await this.run(options);
+  commit(options: CallOptions = {}, extra?: unknown): Promise<TransactionResult> {
+    return attempt(() => {
+      checkArguments('commit(options)', options, extra);
+      return this.run(options).then((result) => this.#requireCommitted(result));
+    });
+  }
+
+  #requireCommitted(result: TransactionResult): TransactionResult {
     if (result.committed) return result;
     const steps = result.branch === 'then' ? this.#then : this.#else;
     for (const [index, step] of result.results.entries()) {
@@ -170,7 +176,10 @@ export class TransactionBuilder implements Transaction {
   }
 
   run(options: CallOptions = {}, extra?: unknown): Promise<TransactionResult> {
-    return attempt(() => this.#send(options, extra));
+    const send = (): Promise<TransactionResult> => this.#send(options, extra);
+    // An async function settles a few microtasks after the reply. Programs depend on that delay,
+    // in which a loop over a watch takes the transaction's second event.
+    return isInternalCall(options ?? {}) ? attempt(send) : (async () => send())();
   }
 
   #send(options: CallOptions, extra: unknown): Promise<TransactionResult> {
