@@ -19,6 +19,12 @@ const IDLE_MS = 60_000;
 const SHORT_IDLE_MS = 1_000;
 /** How long a silent server can delay the exit of a process. The session then expires. */
 const CLOSE_MS = 500;
+/**
+ * How long a call delays its first request on an open session. A function may start the next call
+ * as its last step. That call must follow the function's end and its release, which take four
+ * microtasks: otherwise `ifAvailable` finds the lock held, and `close` does not end the wait.
+ */
+const START_MICROTASKS = 5;
 
 /** Closes the idle sessions of a process that has nothing else to do, so that none expires. */
 const idle = new Set<() => void>();
@@ -205,7 +211,9 @@ export class SessionUse {
     for (;;) {
       signal.throwIfAborted();
       this.#session = undefined;
-      const session = await (this.#shared.current ?? this.#open(signal));
+      const { current } = this.#shared;
+      if (current !== undefined) for (let step = 1; step < START_MICROTASKS; step += 1) await current;
+      const session = await (current ?? this.#open(signal));
       signal.throwIfAborted();
       this.#session = session;
       // The heartbeat travels beside the request for the lock, so `refreshFor` rarely has to wait.
