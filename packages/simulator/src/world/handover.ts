@@ -9,6 +9,11 @@ const WRITES_MAX = 4;
 const BURST_WRITES_MAX = 24;
 const BUFFER_MAX = 4;
 const DELAY_MS_MAX = 80;
+/**
+ * A handover waits for writes for at most 2.5 s. A client that sends one at a time over a delayed
+ * connection can need longer for a burst, and then the receiver may not see them all.
+ */
+const SLOW_BURST_MS = 2_200;
 const VALUE = '/handed-on';
 
 interface Viewer extends Participant {
@@ -70,11 +75,12 @@ function* runRound(scenario: ScenarioContext, recipe: string, viewers: readonly 
   const path = `/handed-${recipe}`;
   let last: string | undefined;
   let isReceived = false;
+  let isSlow = false;
   const check = async (): Promise<void> => {
     // Without streams, a receiver does not wait for its watches, and has to read.
     const { program, client } = receiver;
     const shown = program.isUnary ? (await client.get(VALUE, { timeoutMs: TIMEOUT_MS })).text() : receiver.shown();
-    if (shown !== last)
+    if (shown !== last && !isSlow)
       scenario.violate(
         'handover-shows-writes',
         `${program.name} has the ${recipe}, and sees "${shown}" instead of "${last}"`,
@@ -85,9 +91,13 @@ function* runRound(scenario: ScenarioContext, recipe: string, viewers: readonly 
     start(receiver, receive, path, check);
     await giver.program.sleep(random.below(6 * DELAY_MS_MAX));
     const calls = random.pick([giver.client, giver.client, giver.session]);
+    const startMs = performance.now();
     for (let left = random.between(1, writesMax); left > 0; left--) {
       const value = (last = giver.program.newValue());
-      giver.program.act(`write ${value}`, async () => void (await calls.set(VALUE, value, { timeoutMs: TIMEOUT_MS })));
+      giver.program.act(`write ${value}`, async () => {
+        await calls.set(VALUE, value, { timeoutMs: TIMEOUT_MS });
+        isSlow ||= performance.now() - startMs > SLOW_BURST_MS;
+      });
     }
     giver.program.log(`hands the ${recipe} on`);
   });
