@@ -35,7 +35,7 @@ describe.skipIf(solrPath === undefined)('SolrCloud', { tags: 'optional', timeout
         SOLR_OPTS: '-XX:TieredStopAtLevel=1',
       },
     );
-    onTestFailed(() => console.error(`Solr wrote:\n${solr.output}\nzkl wrote:\n${cluster.output}`));
+    onTestFailed(() => void process.stderr.write(`Solr wrote:\n${solr.output}\nzkl wrote:\n${cluster.output}\n`));
     const call = async (path: string, documents?: unknown): Promise<unknown> => {
       const post = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(documents) };
       const response = await fetch(`http://127.0.0.1:${port}/solr/${path}`, documents === undefined ? {} : post);
