@@ -30,7 +30,6 @@ export function attach(
 
 /** A session stream that runs on one bidirectional `SessionService.Attach` call. */
 export class AttachStream implements SessionStream {
-  readonly isPipelined = true;
   readonly #listener: SessionStreamListener;
   readonly #stream: ChannelStream;
   #welcomed = false;

@@ -40,8 +40,6 @@ export interface SessionStreamListener {
  * and never retries.
  */
 export interface SessionStream {
-  /** Whether it takes more operations before the earlier ones are answered. */
-  readonly isPipelined: boolean;
   /**
    * Sends one or more encoded operations. False means that the buffer is full: wait for `onDrain`.
    */
