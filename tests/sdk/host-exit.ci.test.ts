@@ -79,7 +79,14 @@ describe.each([
     await until(async () => !(await client.exists(`/${name}`))?.numChildren);
   });
 
-  if (protocol !== 'zkl' || isTls) return;
+  if (protocol !== 'zkl') return;
+
+  it('loses no write of a burst that was sent before the exit', async () => {
+    const name = await runAndExit('burst');
+    await until(async () => (await client.exists(`/${name}`))?.numChildren === 40);
+  });
+
+  if (isTls) return;
 
   it('sends a pending write, and closes the session that waits for it', async () => {
     const name = await runAndExit('write');

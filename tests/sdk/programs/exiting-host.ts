@@ -33,6 +33,17 @@ if (work === 'job') {
   withLock(client, `/${name}`, () => undefined).catch(() => undefined);
   while ((await client.exists(`/${name}`))?.numChildren !== 2) await sleep(10);
   await announce();
+} else if (work === 'burst') {
+  // This exit does not close the client. The second timer makes it follow the sending of the calls,
+  // in the same event loop iteration.
+  process.removeAllListeners('SIGTERM').once('SIGTERM', () => {
+    setTimeout(() => Array.from({ length: 40 }, (_, at) => client.create(`/${name}/${at}`)));
+    setTimeout(() => setImmediate(() => process.exit(143)));
+  });
+  // An idle client does not keep the process alive.
+  process.stdin.resume();
+  await client.create(`/${name}`);
+  await announce();
 } else {
   const session = await client.session();
   const queue = new Queue(session, `/${name}`);
