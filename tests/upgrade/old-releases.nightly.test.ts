@@ -57,7 +57,7 @@ describe.skipIf(!isInHistory(RELEASE_0_1.commit))('earlier releases', () => {
     async (release) => expectRollingUpgrade(await build(release), { createClient, Lock }),
   );
 
-  it.each([RELEASE_0_6, RELEASE_0_7, RELEASE_0_8, RELEASE_0_9, RELEASE_0_11])(
+  it.each([RELEASE_0_6, RELEASE_0_7, RELEASE_0_8, RELEASE_0_9, RELEASE_0_10])(
     'in a rolling upgrade from release $name, no call of a current client fails, and a job has no gap',
     async (release) => {
       const built = await build(release);

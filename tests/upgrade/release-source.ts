@@ -31,7 +31,7 @@ export const RELEASE_0_11: Release = { name: '0.11', commit: 'eb67f8f6' };
  *
  * @alias
  */
-export const PREVIOUS_RELEASE = RELEASE_0_10;
+export const PREVIOUS_RELEASE = RELEASE_0_11;
 
 /** Whether the repository has a commit. A shallow clone lacks old ones. */
 export function isInHistory(commit: string): boolean {
