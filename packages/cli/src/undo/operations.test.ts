@@ -146,6 +146,18 @@ describe('the transactions of an apply', () => {
     expect(log.undo().at).toBe(at);
   });
 
+  it.each([
+    { changes: ['=/app/flag'], isJoined: false },
+    { changes: ['-/app/db/host', '-/app/db 1'], isJoined: false },
+    { changes: ['-/app/old/last', '-/app/old 513'], isJoined: true },
+  ])('may end with a full one: $changes 8 s later is a part of them: $isJoined', ({ changes, isJoined }) => {
+    const log = new Log();
+    const before = log.write(...many(512, '-/app/old/a'));
+    log.timeMs += 8_000;
+    const at = log.write(...changes);
+    expect(log.undo().at).toBe(isJoined ? before : at);
+  });
+
   it('are apart from a deletion of what they created, and from a later change', () => {
     for (const [pauseMs, changes] of [
       [1, ['-/app/a1']],

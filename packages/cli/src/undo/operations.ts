@@ -155,10 +155,19 @@ function continuation(write: Write, groups: readonly Group[]): Group | undefined
   const pauseMs = isFull ? SLOW_PAUSE_MS_MAX : PAUSE_MS_MAX;
   const later = groups
     .slice(-BETWEEN_MAX)
-    .filter((group) => group.accepts(write, pauseMs))
+    .filter((group) => group.accepts(write, isByHand(group.first, write) ? PAUSE_MS_MAX : pauseMs))
     .sort((a, b) => Number(a.first.zxid - b.first.zxid));
   const near = later.filter(({ first }) => first.timeMs - later[0]!.first.timeMs <= PAUSE_MS_MAX);
   return near.find(({ first }) => (isFull ? first.counted.length > 1 : isLarge(first))) ?? near[0];
+}
+
+/**
+ * Whether a write changes one znode or subtree that an earlier write has not begun to delete. The
+ * last transaction of an `apply` can be full too, so this is rather the next command.
+ */
+function isByHand(write: Write, earlier: Write): boolean {
+  const top = topOf(write);
+  return write.changes.every(({ path }) => path === top || isBelow(path, top)) && !isBelow(topOf(earlier), top);
 }
 
 /** A write deletes children before their parent. */
