@@ -30,6 +30,19 @@ async function useLocks(site: Site, parent = '/locks'): Promise<void> {
   }
 }
 
+test('a consumer that deletes several items in one write does not hide the last change', async () => {
+  await using cleanup = new Cleanup();
+  const site = await startSite(cleanup);
+  const { client } = site;
+  const root = await site.tree({ host: 'old', tasks: null });
+  await client.set(`${root}/host`, 'wrong');
+  const add = async () => (await client.create(`${root}/tasks/t-`, 'job', { sequential: true })).path;
+  const [one, other] = [await add(), await add()];
+  await client.transaction().delete(one).delete(other).commit();
+  await site.run(printed((await site.run(['undo', root])).stderr));
+  expect((await client.get(`${root}/host`)).text()).toBe('old');
+});
+
 describe('a deletion znode by znode', () => {
   test('is taken back whole, by `undo` and by the command that `history` prints', async () => {
     await using cleanup = new Cleanup();

@@ -6,6 +6,9 @@ import { RecipeZnodes } from './recipe-znodes.js';
 
 type Draft = { -readonly [Key in keyof Change]: Change[Key] };
 
+/** A larger write may be one of the transactions of an `apply`. */
+const BATCH_CHANGES_MAX = 255;
+
 /** The listed changes of a subtree by znode, each with its result and its author. */
 export class ZnodeChanges {
   readonly recipes: RecipeZnodes;
@@ -89,7 +92,17 @@ export class ZnodeChanges {
     if (type === 'set' && isSameValue(change.before, change.after)) return true;
     const author = this.#listedAuthorOf(change);
     if (author !== 'unknown') return author !== 'other';
-    return type === 'deleted' ? change.extent === 'alone' && path !== this.#root : type === 'set';
+    if (type !== 'deleted') return type === 'set';
+    return path !== this.#root && (change.extent === 'alone' || this.#isBatchOfConsumer(change.write));
+  }
+
+  /** Whether a write only deletes a few siblings that `undo` leaves deleted, such as items. */
+  #isBatchOfConsumer(write: Change['write']): boolean {
+    if (write.length < 2 || write.length > BATCH_CHANGES_MAX) return false;
+    const parent = parentOf(write[0]!.path);
+    return write.every(
+      (each) => each.type === 'deleted' && parentOf(each.path) === parent && this.#listedAuthorOf(each) === 'unknown',
+    );
   }
 
   /** Whether a lock holder has written a value that goes back only if the user names its path. */
