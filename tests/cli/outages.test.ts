@@ -22,6 +22,11 @@ it('behind mapped ports each server counts once, and reports mention a lost quor
     .toEqual([1, 2, 3]);
   await expect.poll(textOf('locks'), patiently).toBe('no locks at or below /\n');
 
+  await run('put', '/app/db', 'x');
+  await run('delete', '-R', '/app');
+  const history = () => run('history', '/app/db', '--consistency', 'local', '--server', '1');
+  await expect.poll(async () => (await history()).stdout, patiently).toContain('deleted');
+
   await cluster.kill([3]);
   await expect.poll(textOf('status'), patiently).toMatch(/2 of 3 \w+ are serving, quorum is 2/);
 
@@ -31,6 +36,8 @@ it('behind mapped ports each server counts once, and reports mention a lost quor
     const { code, lines } = await run(command, '--json');
     expect([code, lines().at(-1)?.['warning']]).toEqual([0, expect.stringContaining('quorum')]);
   }
+  // Only a read that needs no quorum can find that the parent was deleted too.
+  expect(await history()).toMatchObject({ code: 0, stderr: expect.stringContaining('undo /app --at') as string });
 });
 
 it.each([

@@ -95,8 +95,10 @@ async function showVersions(
   // A lock may already have created the path again, without a value.
   const [newest, earlier] = versions;
   const deletedAt = [newest, newest?.data ? undefined : earlier].find((each) => each && !each.stat)?.zxid;
-  if (deletedAt !== undefined && !output.json)
-    await (await import('./recent-history.js')).showUndoOfDeletion(context, path, deletedAt);
+  if (deletedAt !== undefined && !output.json) {
+    const { showUndoOfDeletion } = await import('./recent-history.js');
+    await showUndoOfDeletion(context, path, deletedAt, options.consistency === 'local');
+  }
   if (!output.json && versions.length > 0 && versions.every(({ caller }) => caller === undefined))
     output.note(output.style.quiet('callers are shown for recent changes, with a policy and the right observe'));
 }

@@ -58,11 +58,20 @@ export async function showRecentChanges(
   showOperations(context, recent, operations, limit);
 }
 
-/** Prints the command that takes back the whole operation which deleted `path` at `zxid`. */
-export async function showUndoOfDeletion(context: Context, path: string, zxid: bigint): Promise<void> {
+/**
+ * Prints the command that takes back the whole operation which deleted `path` at `zxid`.
+ *
+ * @param isLocal - The command must not wait for a quorum, which the list of changes needs.
+ */
+export async function showUndoOfDeletion(
+  context: Context,
+  path: string,
+  zxid: bigint,
+  isLocal: boolean,
+): Promise<void> {
   const { output } = context;
-  const { top, atOnce } = await deletedAncestors(context, path, zxid);
-  const recent = await readChanges(context, top, zxid);
+  const { top, atOnce } = await deletedAncestors(context, path, zxid, isLocal);
+  const recent = isLocal ? undefined : await readChanges(context, top, zxid);
   if (recent?.listing === undefined) {
     const line = undoLine(context, atOnce, zxid - 1n);
     return output.note(`${line} goes back to before this write. Earlier writes of the same deletion are unknown.`);
@@ -100,12 +109,14 @@ async function deletedAncestors(
   context: Context,
   path: string,
   zxid: bigint,
+  isLocal: boolean,
 ): Promise<{ top: string; atOnce: string }> {
   const client = await context.connection.client();
+  const call = { ...callOptions(context), ...(isLocal && { consistency: 'local' as const }) };
   const found = { top: path, atOnce: path };
   for (let parent = parentOf(path); parent !== ''; parent = parentOf(parent)) {
     const versionsOf = async (range: { until?: bigint; limit: number }) =>
-      (await client.history(parent, { ...range, ...callOptions(context) }).catch(() => undefined))?.versions ?? [];
+      (await client.history(parent, { ...range, ...call }).catch(() => undefined))?.versions ?? [];
     const versions = [
       ...(await versionsOf({ until: zxid, limit: 1 })),
       ...(await versionsOf({ limit: LIMIT_DEFAULT })),
