@@ -2,7 +2,7 @@ import fs from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { setTimeout as delay } from 'node:timers/promises';
 import { createClient, isZklError, Lock, Queue } from '@zkl/client-sdk';
-import { readDataFacts } from '@zkl/client-sdk/internal/problems';
+import { PROBLEMS, readDataFacts } from '@zkl/client-sdk/internal/problems';
 import { expect, it, vi } from 'vitest';
 import { fileWith, POLICY, startGuarded, tokenOf } from '../auth/support.js';
 import { zkl } from '../cli/run-zkl.js';
@@ -94,7 +94,7 @@ it('a server at its limit on connections is not taken for a cluster without a le
 
 it('`--check` notes refused credentials, and the longest wait for a lock that the caller may read', async () => {
   await using cleanup = new Cleanup();
-  const { baseUrl } = await startGuarded(cleanup);
+  const { baseUrl } = await startGuarded(cleanup, { initialClusterState: 'unanimous' });
   const withToken = (token: string) => cleanup.use(createClient({ endpoints: [baseUrl], credentials: { token } }));
   const sessions = [await withToken(tokenOf('ops')).session(), await withToken(tokenOf('ops')).session()];
   // The consumers of two queues wait first, and in opposite orders.
@@ -112,13 +112,16 @@ it('`--check` notes refused credentials, and the longest wait for a lock that th
   await expect
     .poll(() => readDataFacts(client, 10_000, {}))
     .toMatchObject({ longestWait: { path: '/top/report' }, deadlocks: [] });
-  const checkAs = async (name: string) =>
-    zkl(['status', '--check', '--endpoints', baseUrl, '--token-file', await fileWith(cleanup, tokenOf(name))]);
+  const check = ['status', '--check', '--endpoints', baseUrl];
+  const checkAs = async (name: string, ...more: string[]) =>
+    zkl([...check, '--token-file', await fileWith(cleanup, tokenOf(name)), ...more]);
   const [ops, monitor] = await Promise.all([checkAs('ops'), checkAs('monitor')]);
   expect(ops.stderr).toMatch(/longest wait for a lock is [\d.]+ s, at \/top\/report, which has 1 waiter\n/);
   expect(ops.stderr).toMatch(/server 1 has refused credentials .* ago from 127\.0\.0\.1\n/);
   expect(ops.stdout).not.toMatch(/longest wait|refused credentials|ZklDeadlock/);
   expect(monitor.stdout + monitor.stderr).not.toContain('/top');
+  const passing = await checkAs('ops', '--ignore', Object.keys(PROBLEMS).join());
+  expect(passing).toMatchObject({ code: 0, stderr: '' });
 });
 
 it('a remedy names the cluster of a variable, except in the lines that scripts read', async () => {

@@ -64,6 +64,7 @@ export async function showStatus(context: Context, flags: StatusFlags): Promise<
   showRows(output, 'status', rows, isAside ? [] : problems);
   if (isAside && problems.length > 0) output.note(formatProblems(problems, output.style).join('\n'));
   const notChecked = notCheckedOf(facts);
+  const hasFailed = problems.length > 0 || notChecked.some(({ failed }) => failed);
   if (isCheck) {
     const ignored = [...new Set(found.map(({ name }) => name).filter((name) => ignore.includes(name)))];
     const lists = {
@@ -71,8 +72,8 @@ export async function showStatus(context: Context, flags: StatusFlags): Promise<
       notChecked: notChecked.map((each) => ({ ...each })),
     };
     const notes = observationsOf(facts, formatSpan);
-    // They go to standard error, because a healthy cluster can have them too.
-    if (notes.length > 0) output.note(['', ...notes].join('\n'));
+    // A healthy cluster can have them too, and cron mails whatever a passing check prints there.
+    if (notes.length > 0) output[hasFailed ? 'note' : 'noteOnTerminal'](['', ...notes].join('\n'));
     output.answer({ command: 'status', ...lists, ignored, ...(notes.length > 0 && { notes }) }, () =>
       formatVerdict(problems, ignored, notChecked, output.style),
     );
@@ -83,8 +84,7 @@ export async function showStatus(context: Context, flags: StatusFlags): Promise<
     for (const { name, remedy } of changed) output.note(`${name}, with commands to paste: ${remedy}`);
   }
   if (failure) throw failure;
-  const isIncomplete = notChecked.some(({ failed }) => failed);
-  return isCheck && (problems.length > 0 || isIncomplete) ? EXIT_FAILED : EXIT_OK;
+  return isCheck && hasFailed ? EXIT_FAILED : EXIT_OK;
 }
 
 async function waitUntilCaughtUp(context: Context): Promise<void> {
