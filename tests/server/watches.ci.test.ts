@@ -236,7 +236,9 @@ describe('large batches', () => {
 
   it('arrive whole and in order in every protocol, when each turn serves one watch', async () => {
     await using cleanup = new Cleanup();
-    const { baseUrl } = await startServer(cleanup, { dependencies: { bounds: { delivery: { turnBytes: 1 } } } });
+    const { baseUrl } = await startServer(cleanup, {
+      dependencies: { bounds: { delivery: { turnBytes: 1, overtakingBytes: 0 } } },
+    });
     const znodes = createClient(ZnodeService, connectTo(cleanup, baseUrl));
     await znodes.create({ path: '/a' });
     const request = { ...SUBTREE, withStat: true, withData: true, withPreviousData: true, progressIntervalMs: 600_000 };

@@ -99,5 +99,6 @@ function drawDelivery(seed: number): ServerBounds['delivery'] {
     backlogBytesPause: random.pick([0, 50, 1 << 17]),
     backlogBytesMax: random.pick([50, 1 << 26, 1 << 26]),
     waitingBytesMax: random.pick([1, 300, 1 << 21]),
+    overtakingBytes: random.pick([0, 10_000, 1 << 20]),
   };
 }

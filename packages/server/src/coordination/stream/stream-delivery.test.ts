@@ -27,7 +27,9 @@ function nextTurn(): Promise<string[]> {
 
 /** Starts three clients with a session and a watch each. By default, a turn serves one of them. */
 async function start(limits: Partial<DeliveryLimits> = {}, path = '/'): Promise<void> {
-  server = new TestCoordination({ bounds: { delivery: { turnBytes: 1, ...limits } } }).become('leading');
+  server = new TestCoordination({ bounds: { delivery: { turnBytes: 1, overtakingBytes: 0, ...limits } } }).become(
+    'leading',
+  );
   clients = [0, 1, 2].map(() => {
     const session = server.openSession();
     return new TestStream(server).hello(session);
@@ -161,6 +163,16 @@ it('delays no write for watches that catch up', async () => {
     expect(server.proposals).toHaveLength(turn);
   }
   expect(log).toContain('2: /a/19');
+});
+
+it('lets a bounded number of small messages overtake the queue in each turn', async () => {
+  await start({ turnBytes: 80_000, overtakingBytes: 10_000 });
+  for (const path of ['/a', '/b']) {
+    server.coordination.streams.delivery.onSent(80_000);
+    server.create(path);
+    expect(await received()).toEqual([`1: ${path}`, '', '']);
+    expect(await nextTurn()).toEqual(['', `1: ${path}`, `1: ${path}`]);
+  }
 });
 
 it('holds no write beyond the end of its leadership', async () => {

@@ -10,6 +10,8 @@ export interface DeliveryLimits {
   readonly backlogBytesMax: number;
   /** The same for the events of one waiting client. */
   readonly waitingBytesMax: number;
+  /** What small messages that overtake the queue may add to `turnBytes`. */
+  readonly overtakingBytes: number;
 }
 
 /** The production limits. A turn takes about 20 ms. */
@@ -19,6 +21,7 @@ export const DELIVERY_LIMITS: DeliveryLimits = {
   backlogBytesPause: 128 * 1024,
   backlogBytesMax: 64 * 1024 * 1024,
   waitingBytesMax: 2 * 1024 * 1024,
+  overtakingBytes: 1024 * 1024,
 };
 
 /** The size of all events encoded so far, and of those that are not for a catch-up. */
@@ -45,6 +48,7 @@ export class DeliveryQueue {
   #encoded: Encoded = { bytes: 0, liveBytes: 0 };
   #backlogStart = this.#encoded;
   #usedBytes = 0;
+  #overtakingBytes = 0;
   #isTurnDue = false;
 
   constructor(limits: Partial<DeliveryLimits> = {}) {
@@ -54,6 +58,17 @@ export class DeliveryQueue {
   /** False if a client with events must `wait`. */
   get maySend(): boolean {
     return this.#waiting.size === 0 && this.#usedBytes < this.limits.turnBytes;
+  }
+
+  /**
+   * Lets a few small messages of each turn be sent although `maySend` is false, so that the event
+   * of a lock or a flag does not wait for a fleet's large ones. After true, the caller must send.
+   */
+  tryOvertake(bytes: number): boolean {
+    const total = this.#overtakingBytes + SEND_BYTES + bytes;
+    if (bytes > SEND_BYTES || total > this.limits.overtakingBytes) return false;
+    this.#overtakingBytes = total;
+    return true;
   }
 
   /** True if writes produce events faster than they are sent. A catch-up must not delay writes. */
@@ -100,6 +115,7 @@ export class DeliveryQueue {
   #runTurn(): void {
     this.#isTurnDue = false;
     this.#usedBytes = 0;
+    this.#overtakingBytes = 0;
     for (const [task, encoded] of this.#waiting) {
       this.#backlogStart = encoded;
       if (this.#usedBytes >= this.limits.turnBytes) return;
