@@ -158,6 +158,16 @@ describe('the transactions of an apply', () => {
     expect(log.undo().at).toBe(isJoined ? before : at);
   });
 
+  it('are apart from a write that follows the next command', () => {
+    const log = new Log();
+    log.write(...many(512, '=/app/a'));
+    log.timeMs += 8_000;
+    log.write('=/app/flag');
+    log.timeMs += 12_000;
+    const at = log.write('=/app/host', '=/app/port');
+    expect(log.undo().at).toBe(at);
+  });
+
   it('are apart from a deletion of what they created, and from a later change', () => {
     for (const [pauseMs, changes] of [
       [1, ['-/app/a1']],

@@ -155,10 +155,11 @@ function continuation(write: Write, groups: readonly Group[]): Group | undefined
   const pauseMs = isFull ? SLOW_PAUSE_MS_MAX : PAUSE_MS_MAX;
   const later = groups
     .slice(-BETWEEN_MAX)
-    .filter((group) => group.accepts(write, isByHand(group.first, write) ? PAUSE_MS_MAX : pauseMs))
+    .filter((group) => group.accepts(write, pauseMs))
     .sort((a, b) => Number(a.first.zxid - b.first.zxid));
   const near = later.filter(({ first }) => first.timeMs - later[0]!.first.timeMs <= PAUSE_MS_MAX);
-  return near.find(({ first }) => (isFull ? first.counted.length > 1 : isLarge(first))) ?? near[0];
+  const next = near.find(({ first }) => (isFull ? first.counted.length > 1 : isLarge(first))) ?? near[0];
+  return next !== undefined && isByHand(next.first, write) && !next.accepts(write, PAUSE_MS_MAX) ? undefined : next;
 }
 
 /**

@@ -17,6 +17,8 @@ export class ZnodeChanges {
   readonly #byPath = new Map<string, Draft[]>();
   readonly #parents = new Set<string>();
   readonly #listedAuthorOf = this.authorsAfter(0n);
+  /** Cached, because each change of a write asks. */
+  readonly #isBatch = new Map<Change['write'], boolean>();
 
   constructor(present: Snapshot, listed: readonly PastChange[]) {
     const { root } = present;
@@ -100,9 +102,11 @@ export class ZnodeChanges {
   #isBatchOfConsumer(write: Change['write']): boolean {
     if (write.length < 2 || write.length > BATCH_CHANGES_MAX) return false;
     const parent = parentOf(write[0]!.path);
-    return write.every(
-      (each) => each.type === 'deleted' && parentOf(each.path) === parent && this.#listedAuthorOf(each) === 'unknown',
-    );
+    const isItem = (each: Change): boolean =>
+      each.type === 'deleted' && parentOf(each.path) === parent && this.#listedAuthorOf(each) === 'unknown';
+    const isBatch = this.#isBatch.get(write) ?? write.every(isItem);
+    this.#isBatch.set(write, isBatch);
+    return isBatch;
   }
 
   /** Whether a lock holder has written a value that goes back only if the user names its path. */
