@@ -1,6 +1,7 @@
 import type { ClientCommand, Query, Reply } from '@zkl/wire';
 import { toZxid } from '../base/zxid.js';
-import type { ZklError } from '../base/api/zkl-error.js';
+import { isZklError, type ZklError } from '../base/api/zkl-error.js';
+import { withResolvers } from '../base/signals/with-resolvers.js';
 import type { CallOptions } from '../base/api/call-options.js';
 import { zxid } from '../base/options/validate.js';
 import type { HistoryChange } from './cluster/histories.js';
@@ -16,6 +17,9 @@ import { problemError } from './shared/diagnostics.js';
 import { TIMEOUT_MS_MAX } from './shared/resolve-options.js';
 import { backgroundTimeout } from '../base/process-hold.js';
 import { Handover } from './handover.js';
+
+/** The stream of each client's `excludeAbandonedWrites`, shared because thousands may wait. */
+const asides = new WeakMap<ClusterAccess, { readonly caller: Caller; users: number }>();
 
 /** Sends the writes and reads of a client, or of one of its sessions, to the cluster. */
 export class Caller {
@@ -167,13 +171,29 @@ export class Caller {
    */
   async excludeAbandonedWrites(signal: AbortSignal, limitMs: number, onUnconfirmed: () => void): Promise<void> {
     if (!this.clusterAccess.activity.abandonedWrites.delayHandovers || signal.aborted) return;
-    const aside = new Caller(this.clusterAccess, 'sessions', undefined, true);
-    aside.pipeline.exclusions.require({ position: 0, includesReads: true, untilMs: Infinity, onUnconfirmed });
-    const timer = backgroundTimeout(() => aside.end(undefined, true), limitMs);
+    const { clusterAccess } = this;
+    const aside = asides.get(clusterAccess) ?? {
+      caller: new Caller(clusterAccess, 'sessions', undefined, true),
+      users: 0,
+    };
+    asides.set(clusterAccess, aside);
+    aside.users += 1;
+    const { exclusions, progress } = aside.caller.pipeline;
+    exclusions.require({ position: progress.admitted, includesReads: true, untilMs: Infinity, onUnconfirmed });
+    const ended = withResolvers<void>();
+    const timer = backgroundTimeout(ended.resolve, limitMs);
     const options = { consistency: 'local', signal, timeoutMs: TIMEOUT_MS_MAX } as const;
-    await aside.read({ kind: 'exists', path: '/' }, undefined, () => undefined, options).catch(() => undefined);
+    const read = aside.caller.read({ kind: 'exists', path: '/' }, undefined, () => undefined, options);
+    read.then(ended.resolve, (error: unknown) => {
+      if (isZklError(error, 'CLIENT_OVERLOADED')) onUnconfirmed();
+      ended.resolve();
+    });
+    await ended.promise;
     clearTimeout(timer);
-    aside.end(undefined, true);
+    aside.users -= 1;
+    if (aside.users > 0) return;
+    asides.delete(clusterAccess);
+    aside.caller.end(undefined, true);
   }
 
   #openPipeline(isForWatches = false): OperationPipeline {

@@ -13,9 +13,16 @@ interface Entry {
  */
 export class AbandonedWrites {
   readonly #byClientId = new Map<string, Entry>();
+  /** Set while a pipeline awaits the replies to many exclusions: whom to call afterwards. */
+  waitingForTurn: Set<() => void> | undefined;
+
+  get size(): number {
+    return this.#byClientId.size;
+  }
 
   get delayHandovers(): boolean {
-    return this.#byClientId.size > 0 && this.forHandover().length > 0;
+    for (const { delaysHandovers } of this.#byClientId.values()) if (delaysHandovers) return true;
+    return false;
   }
 
   add(clientId: string, { requestId, delaysHandovers }: Entry): void {

@@ -5,7 +5,7 @@ import { INTERNALS } from '../../client/internals.js';
 import { handOver } from '../../recipes/internal/hand-over.js';
 import { releaseLease } from '../../recipes/lease.js';
 import { startScripted, startScriptedSession, track, trackAbortable } from '../../testing/scripted-cluster.js';
-import { ABSENT, advance, DELETED, failed, refused } from '../../testing/scripted-stream.js';
+import { ABSENT, advance, DELETED, failed, refused, ZXID } from '../../testing/scripted-stream.js';
 
 const EXCLUSION = 'transaction';
 /** The reply to an exclusion is that of the abandoned write if that has arrived first. */
@@ -291,6 +291,65 @@ describe('a handover in a session, after its client has given up a write', () =>
   });
 });
 
+describe('handovers in many sessions that have each given up a write', () => {
+  const COUNT = 12;
+  const exclusions = (count: number): string[] => Array.from({ length: count }, () => EXCLUSION);
+  const excluded = (count: number): Reply[] => Array.from({ length: count }, () => EXCLUDED);
+
+  async function releaseAll() {
+    const { cluster, client, events } = startScripted({ discover: false });
+    const opening = Promise.all(Array.from({ length: COUNT }, () => client.session()));
+    const opened = { kind: 'sessionOpened', zxid: ZXID, session: ZXID, timeoutMs: 60_000 } as const;
+    await cluster.opened;
+    // Each secret is hashed in real time.
+    while (cluster.stream.received.length < COUNT) await advance(1);
+    await cluster.reply(...Array.from({ length: COUNT }, () => opened));
+    const sessions = await opening;
+    await advance();
+    const writes = sessions.map((session) => trackAbortable((options) => session.delete('/abandoned', options)));
+    await advance();
+    for (const write of writes) await write.abort();
+    const streams = cluster.streams.slice(-COUNT);
+    // After these replies, no handover has a write to wait for.
+    for (const session of sessions) track(session.exists('/read'));
+    await advance();
+    for (const stream of streams) {
+      stream.sendReplies(ABSENT);
+      stream.received.length = 0;
+    }
+    for (const session of sessions) track(handOver(session, '/lock', () => session.delete('/lock', INTERNAL_CALL)));
+    await advance();
+    return { streams, events, received: () => streams.map(({ received }) => received) };
+  }
+
+  it('exclude each write once, and all follow those exclusions', async () => {
+    const { streams, received, events } = await releaseAll();
+    expect(received()).toEqual([exclusions(COUNT - 1), ...Array.from({ length: COUNT - 1 }, () => [])]);
+    streams[0]!.sendReplies(...excluded(COUNT - 1));
+    await advance();
+    // Only the write of the first session is left.
+    for (const others of received().slice(1)) expect(others).toEqual([EXCLUSION]);
+    for (const stream of streams.slice(1)) stream.sendReplies(EXCLUDED);
+    await advance();
+    for (const each of received()) expect(each.at(-1)).toBe('delete /lock');
+    expect(events).toEqual([]);
+  });
+
+  it('continue in another session if the stream of the exclusions is lost', async () => {
+    const { streams, received } = await releaseAll();
+    streams[0]!.end();
+    await advance();
+    expect(received().slice(1, 3)).toEqual([exclusions(COUNT - 1), []]);
+  });
+
+  it('keep the limit of their wait', async () => {
+    const { received, events } = await releaseAll();
+    await advance(2_600);
+    for (const each of received()) expect(each.at(-1)).toBe('delete /lock');
+    expect(events).toContain('handover_timed_out');
+  });
+});
+
 it('a handover does not cancel the close of a session that was given up', async () => {
   const { cluster, client, session } = await startScriptedSession();
   await advance();
@@ -320,6 +379,21 @@ describe('the release of a lease, after its client has given up a write', () => 
     await cluster.reply(ABSENT);
     expect(cluster.calls).toContain('Release');
     expect(cluster.stream.isClosed).toBe(true);
+  });
+
+  it('shares that stream and the exclusion with other releases', async () => {
+    const { cluster, client } = await release();
+    const { stream } = cluster;
+    track(releaseLease(client, 'other'));
+    await advance();
+    expect([cluster.stream === stream, stream.received]).toEqual([true, [EXCLUSION]]);
+    expect(cluster.calls).not.toContain('Release');
+    await cluster.reply(EXCLUDED);
+    await cluster.reply(ABSENT);
+    expect(stream.isClosed).toBe(false);
+    await cluster.reply(ABSENT);
+    expect(cluster.calls.filter((call) => call === 'Release')).toHaveLength(2);
+    expect(stream.isClosed).toBe(true);
   });
 
   it('sends its exclusion while the stream of that write is still stalled', async () => {

@@ -20,6 +20,11 @@ type FailureReply = ErrorResult | RefusedReply;
 const CODES_OF_ID: ReadonlySet<string> = new Set(['TOO_MANY_CLIENTS', 'TOO_MANY_REQUESTS']);
 /** A write waits for at most this fraction of its timeout, so that it can still succeed. */
 const WAIT_SHARE_MAX = 1 / 4;
+/**
+ * With more abandoned client ids than this, pipelines take turns. After an outage, each of a
+ * thousand sessions would otherwise exclude the writes of all the others.
+ */
+const UNSHARED_MAX = 8;
 
 /** How a handover waits for the exclusions of other pipelines. */
 export interface ExclusionWait {
@@ -53,13 +58,18 @@ export class Exclusions {
   readonly #flush: () => void;
   /** The unanswered exclusions of other pipelines' writes. */
   readonly #required = new Map<Exclusion, Requirement>();
+  /** A wait whose exclusions are chosen at this pipeline's turn, when few or none are left. */
+  #deferred: ExclusionWait | undefined;
+  #hasTurn = false;
+  /** The exclusions of other pipelines' writes that are in flight. */
+  readonly #sent = new Set<Exclusion>();
   #timer: ReturnType<typeof setTimeout> | undefined;
   #isExiting = false;
   #isOwnSent = false;
   /** Why the cluster may not know the client id yet, if another attempt can change that. */
   #obstacle: RefusedReply | undefined;
 
-  /** @param flush - Called when a wait reaches its limit. */
+  /** @param flush - Called when a wait reaches its limit, or another pipeline's turn ends. */
   constructor(abandoned: AbandonedWrites, identity: WriteIdentity, flush: () => void) {
     this.#abandoned = abandoned;
     this.#identity = identity;
@@ -68,12 +78,9 @@ export class Exclusions {
 
   /** Makes the next writes follow the abandoned writes of all other pipelines. */
   require(wait: ExclusionWait): void {
-    for (const exclusion of this.#abandoned.forHandover()) {
-      if (exclusion.clientId === this.#identity.clientId) continue;
-      const earlier = this.#awaited(exclusion);
-      if (earlier?.wait === undefined) this.#required.set(exclusion, { wait, isSent: false });
-      else if (wait.untilMs < earlier.wait.untilMs) earlier.wait = { ...wait, position: earlier.wait.position };
-    }
+    if (this.#abandoned.size <= UNSHARED_MAX) return this.#requireNow(wait);
+    const earlier = this.#deferred;
+    this.#deferred = earlier !== undefined && earlier.untilMs > performance.now() ? merged(earlier, wait) : wait;
   }
 
   /** From now on nothing waits for a reply, because the process is exiting. */
@@ -84,18 +91,19 @@ export class Exclusions {
   /** Like `OperationQueue.nextToSend`, with the exclusions that must precede an operation. */
   nextToSend(queue: OperationQueue): Operation | undefined {
     const next = queue.nextToSend();
-    if (next === undefined) return undefined;
+    if (next === undefined || this.#awaitsTurn(next)) return undefined;
     if (this.#required.size > 0) {
-      for (const [exclusion, { isSent }] of this.#required) {
-        // Its own pipeline may have excluded the write in the meantime.
-        if (!isSent && this.#abandoned.exclusionOf(exclusion.clientId) === undefined) this.#required.delete(exclusion);
-      }
-      const before = [...this.#required].filter(([, { wait }]) => precedes(wait, next));
-      for (const [exclusion, requirement] of before) {
+      for (const [exclusion, requirement] of this.#required) {
         if (requirement.isSent) continue;
-        requirement.isSent = true;
-        return this.#putFirst(exclusion, queue);
+        // Its own pipeline may have excluded the write in the meantime.
+        if (this.#abandoned.exclusionOf(exclusion.clientId) === undefined) this.#required.delete(exclusion);
+        else if (precedes(requirement.wait, next)) {
+          requirement.isSent = true;
+          this.#onSent(exclusion);
+          return this.#putFirst(exclusion, queue);
+        }
       }
+      const before = [...this.#required.values()].filter(({ wait }) => precedes(wait, next));
       if (this.#holds(next, before)) return undefined;
     }
     const own = this.#isOwnSent || !next.isWrite ? undefined : this.#identity.exclusion;
@@ -107,6 +115,7 @@ export class Exclusions {
   /** Returns true if the stream must be replaced, so that the exclusion is sent again. */
   onFailure(exclusion: Exclusion, reply: FailureReply, isRetryable: boolean): boolean {
     const requirement = this.#required.get(exclusion);
+    this.#onAnswered(exclusion);
     // This is the stored result of the abandoned write, or the id is past that write.
     if (reply.kind === 'error' && !isRetryable && reply.code !== 'CLIENT_FORGOTTEN') {
       this.#onExcluded(exclusion, reply);
@@ -141,6 +150,9 @@ export class Exclusions {
     clearTimeout(this.#timer);
     this.#isOwnSent = false;
     this.#obstacle = undefined;
+    this.#deferred &&= { ...this.#deferred, position: 0 };
+    this.#sent.clear();
+    this.#endTurn();
     // The latest exclusion of an id covers the earlier ones, which would pile up in an outage.
     const latest = new Map([...this.#required].map((entry) => [entry[0].clientId, entry]));
     this.#required.clear();
@@ -149,20 +161,57 @@ export class Exclusions {
     }
   }
 
-  /** The requirement of an equal exclusion that an earlier handover still waits for. */
-  #awaited({ clientId, requestId }: Exclusion): Requirement | undefined {
-    for (const [exclusion, requirement] of this.#required) {
-      if (exclusion.clientId === clientId && exclusion.requestId === requestId && requirement.wait) return requirement;
+  #requireNow(wait: ExclusionWait): void {
+    const awaited = new Map(
+      [...this.#required].flatMap(([key, each]) => (each.wait ? [[keyOf(key), each] as const] : [])),
+    );
+    for (const exclusion of this.#abandoned.forHandover()) {
+      if (exclusion.clientId === this.#identity.clientId) continue;
+      const earlier = awaited.get(keyOf(exclusion));
+      if (earlier?.wait === undefined) this.#required.set(exclusion, { wait, isSent: false });
+      else earlier.wait = merged(earlier.wait, wait);
     }
-    return undefined;
+  }
+
+  /** Whether `next` must wait for the exclusions that another pipeline has in flight. */
+  #awaitsTurn(next: Operation): boolean {
+    const wait = this.#deferred;
+    if (wait === undefined || !precedes(wait, next)) return false;
+    const { waitingForTurn } = this.#abandoned;
+    if (waitingForTurn === undefined || this.#hasTurn) {
+      this.#requireNow(wait);
+    } else if (this.#holds(next, [{ wait, isSent: false }])) {
+      waitingForTurn.add(this.#flush);
+      return true;
+    }
+    this.#deferred = undefined;
+    return false;
+  }
+
+  #onSent(exclusion: Exclusion): void {
+    if (this.#sent.add(exclusion).size < UNSHARED_MAX || this.#abandoned.waitingForTurn !== undefined) return;
+    this.#hasTurn = true;
+    this.#abandoned.waitingForTurn = new Set();
+  }
+
+  #onAnswered(exclusion: Exclusion): void {
+    if (this.#sent.delete(exclusion) && this.#sent.size === 0) this.#endTurn();
+  }
+
+  #endTurn(): void {
+    if (!this.#hasTurn) return;
+    this.#hasTurn = false;
+    const waiting = this.#abandoned.waitingForTurn ?? [];
+    this.#abandoned.waitingForTurn = undefined;
+    for (const flush of waiting) flush();
   }
 
   /** Whether `next` must still wait. Ends the waits that have reached their limit. */
-  #holds(next: Operation, before: readonly (readonly [Exclusion, Requirement])[]): boolean {
+  #holds(next: Operation, before: readonly Requirement[]): boolean {
     const nowMs = performance.now();
     const calledAtMs = next.deadlineAtMs - next.timeoutMs;
     let leftMs = Infinity;
-    for (const [, requirement] of before) {
+    for (const requirement of before) {
       const { wait } = requirement;
       if (wait === undefined || this.#isExiting) continue;
       const untilMs = Math.min(wait.untilMs, calledAtMs + next.timeoutMs * WAIT_SHARE_MAX);
@@ -188,8 +237,18 @@ export class Exclusions {
 
   #onExcluded(exclusion: Exclusion, { zxid }: Reply): void {
     this.#abandoned.onExcluded(exclusion.clientId, exclusion.requestId);
+    this.#onAnswered(exclusion);
     if (!this.#required.delete(exclusion)) this.#obstacle = retryableRefusal({ zxid, code: 'OUT_OF_ORDER' });
   }
+}
+
+function keyOf({ clientId, requestId }: Exclusion): string {
+  return `${clientId} ${requestId}`;
+}
+
+/** One wait for two handovers: it begins at the earlier one, and has the nearer limit. */
+function merged(earlier: ExclusionWait, later: ExclusionWait): ExclusionWait {
+  return later.untilMs < earlier.untilMs ? { ...later, position: earlier.position } : earlier;
 }
 
 /** Whether an exclusion with this wait, or with one that is over, is sent before `next`. */
