@@ -53,6 +53,14 @@ describe('a call', () => {
     expect(first.received).toEqual(paths.map((path) => `set ${path}`));
   });
 
+  it('is in one message with the reads behind it', async () => {
+    const { client, first } = await start();
+    first.isFull = true;
+    for (let at = 0; at < 64; at++) track(client.exists(`/${at}`));
+    await advance();
+    expect(first.received).toHaveLength(64);
+  });
+
   it('is in one message with the control operation behind it', async () => {
     const { client, first } = await start();
     first.isFull = true;

@@ -89,8 +89,9 @@ export class OperationWriter {
       }
       queue.onSent(next);
       if (writer.length >= sizes.message) break;
-      // A control operation, such as `awaitTurn`, must arrive with the write that it refers to.
-      if (--left <= 0 && writer.length <= FIRST_PART_BYTES_MAX && queue.waiting.first?.body.kind !== 'control') break;
+      // Only a write begins the second message. An `awaitTurn` must arrive with the write that it
+      // refers to, and reads that arrive together are usually answered from the same state.
+      if (--left <= 0 && writer.length <= FIRST_PART_BYTES_MAX && queue.waiting.first?.isWrite === true) break;
     }
     return writer.bytes.subarray(0, writer.length);
   }
