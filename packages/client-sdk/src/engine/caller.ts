@@ -19,7 +19,10 @@ import { backgroundTimeout } from '../base/process-hold.js';
 import { Handover } from './handover.js';
 
 /** The stream of each client's `excludeAbandonedWrites`, shared because thousands may wait. */
-const asides = new WeakMap<ClusterAccess, { readonly caller: Caller; users: number }>();
+const asides = new WeakMap<
+  ClusterAccess,
+  { readonly caller: Caller; readonly users: Set<{ onUnconfirmed(): void }> }
+>();
 
 /** Sends the writes and reads of a client, or of one of its sessions, to the cluster. */
 export class Caller {
@@ -174,12 +177,22 @@ export class Caller {
     const { clusterAccess } = this;
     const aside = asides.get(clusterAccess) ?? {
       caller: new Caller(clusterAccess, 'sessions', undefined, true),
-      users: 0,
+      users: new Set(),
     };
     asides.set(clusterAccess, aside);
-    aside.users += 1;
+    const user = { onUnconfirmed };
+    aside.users.add(user);
+    // Waits for the same exclusion are merged, and only one of their callbacks is kept.
+    const reportToAll = (): void => {
+      for (const each of aside.users) each.onUnconfirmed();
+    };
     const { exclusions, progress } = aside.caller.pipeline;
-    exclusions.require({ position: progress.admitted, includesReads: true, untilMs: Infinity, onUnconfirmed });
+    exclusions.require({
+      position: progress.admitted,
+      includesReads: true,
+      untilMs: Infinity,
+      onUnconfirmed: reportToAll,
+    });
     const ended = withResolvers<void>();
     const timer = backgroundTimeout(ended.resolve, limitMs);
     const options = { consistency: 'local', signal, timeoutMs: TIMEOUT_MS_MAX } as const;
@@ -190,8 +203,8 @@ export class Caller {
     });
     await ended.promise;
     clearTimeout(timer);
-    aside.users -= 1;
-    if (aside.users > 0) return;
+    aside.users.delete(user);
+    if (aside.users.size > 0) return;
     asides.delete(clusterAccess);
     aside.caller.end(undefined, true);
   }

@@ -16,10 +16,6 @@ export class AbandonedWrites {
   /** Set while a pipeline awaits the replies to many exclusions: whom to call afterwards. */
   waitingForTurn: Set<() => void> | undefined;
 
-  get size(): number {
-    return this.#byClientId.size;
-  }
-
   get delayHandovers(): boolean {
     for (const { delaysHandovers } of this.#byClientId.values()) if (delaysHandovers) return true;
     return false;

@@ -1,6 +1,9 @@
 import type { ErrorCode, Reply } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
 import { INTERNAL_CALL } from '../../base/internal-call.js';
+import type { Client } from '../../client/api/client.js';
+import type { Session } from '../../client/api/session.js';
+import type { ZklSession } from '../../client/session/zkl-session.js';
 import { INTERNALS } from '../../client/internals.js';
 import { handOver } from '../../recipes/internal/hand-over.js';
 import { releaseLease } from '../../recipes/lease.js';
@@ -271,6 +274,17 @@ describe('a handover in a session, after its client has given up a write', () =>
     expect(events).not.toContain('handover_timed_out');
   });
 
+  it('does not inherit the expired limit of one that was given up', async () => {
+    const { cluster, session, release } = await startSession();
+    const item = trackAbortable((options) => handOver(session, '/queue', () => session.delete('/item', options)));
+    await advance();
+    await item.abort();
+    await advance(2_600);
+    release();
+    await advance();
+    expect(cluster.stream.received).toEqual([EXCLUSION]);
+  });
+
   it('is sent at once if the process exits', async () => {
     const { session, stream, release } = await startSession();
     const { handover, pipeline } = session[INTERNALS].caller!;
@@ -296,7 +310,7 @@ describe('handovers in many sessions that have each given up a write', () => {
   const exclusions = (count: number): string[] => Array.from({ length: count }, () => EXCLUSION);
   const excluded = (count: number): Reply[] => Array.from({ length: count }, () => EXCLUDED);
 
-  async function releaseAll() {
+  async function abandonAll() {
     const { cluster, client, events } = startScripted({ discover: false });
     const opening = Promise.all(Array.from({ length: COUNT }, () => client.session()));
     const opened = { kind: 'sessionOpened', zxid: ZXID, session: ZXID, timeoutMs: 60_000 } as const;
@@ -317,9 +331,18 @@ describe('handovers in many sessions that have each given up a write', () => {
       stream.sendReplies(ABSENT);
       stream.received.length = 0;
     }
-    for (const session of sessions) track(handOver(session, '/lock', () => session.delete('/lock', INTERNAL_CALL)));
+    return { cluster, client, sessions, streams, events, received: () => streams.map(({ received }) => received) };
+  }
+
+  function release(via: Client | Session, options = {}): void {
+    track(handOver(via, '/lock', () => via.delete('/lock', INTERNAL_CALL), options));
+  }
+
+  async function releaseAll(options = {}) {
+    const scene = await abandonAll();
+    for (const session of scene.sessions) release(session, options);
     await advance();
-    return { streams, events, received: () => streams.map(({ received }) => received) };
+    return scene;
   }
 
   it('exclude each write once, and all follow those exclusions', async () => {
@@ -342,9 +365,68 @@ describe('handovers in many sessions that have each given up a write', () => {
     expect(received().slice(1, 3)).toEqual([exclusions(COUNT - 1), []]);
   });
 
+  it('continue in another session if the one that has sent the exclusions ends', async () => {
+    const { sessions, received } = await releaseAll();
+    (sessions[0] as ZklSession).abandon();
+    await advance();
+    expect(received().slice(1, 3)).toEqual([exclusions(COUNT - 1), []]);
+  });
+
+  it('continue in another session if the stream of the exclusions stalls', async () => {
+    const { streams, received, events } = await releaseAll();
+    await advance(200);
+    expect(received().slice(1, 3)).toEqual([exclusions(COUNT - 1), []]);
+    streams[1]!.sendReplies(...excluded(COUNT - 1));
+    await advance();
+    expect([received()[1]!.at(-1), events]).toEqual(['delete /lock', []]);
+  });
+
+  it('wait for a stream that is slow, but replies', async () => {
+    const { streams, received } = await releaseAll();
+    for (let count = 0; count < 5; count++) {
+      streams[0]!.sendReplies(EXCLUDED);
+      await advance(150);
+    }
+    expect(received()[1]).toEqual([]);
+  });
+
+  it('do not delay a handover of the client, which has another connection', async () => {
+    const { cluster, client } = await releaseAll();
+    release(client);
+    await advance();
+    expect(cluster.streams.map(({ received }) => received)).toContainEqual(exclusions(COUNT));
+  });
+
+  it('do not rely on a stalled stream if the process exits', async () => {
+    const { sessions, received } = await releaseAll();
+    const callers = sessions.map((session) => (session as ZklSession)[INTERNALS].caller!);
+    for (const { handover } of callers) handover.onExit();
+    for (const { pipeline } of callers) pipeline.flush();
+    // The last exclusion is that of the session's own write.
+    expect(received().slice(1, 3)).toEqual([
+      [...exclusions(COUNT), 'delete /lock'],
+      [EXCLUSION, 'delete /lock'],
+    ]);
+  });
+
+  it('follow the exclusions if a full stream has delayed one beyond its limit', async () => {
+    const { sessions, streams } = await abandonAll();
+    const [session, stream] = [sessions[0]!, streams[0]!];
+    stream.isFull = true;
+    track(session.exists('/fills'));
+    await advance();
+    release(session, { withinMs: 100 });
+    await advance(200);
+    release(session);
+    stream.drain();
+    expect(stream.received).toEqual(['read /fills', ...exclusions(COUNT - 1)]);
+  });
+
   it('keep the limit of their wait', async () => {
-    const { received, events } = await releaseAll();
-    await advance(2_600);
+    const { received, events } = await releaseAll({ withinMs: 500 });
+    await advance(400);
+    expect(received().flat()).not.toContain('delete /lock');
+    await advance(100);
     for (const each of received()) expect(each.at(-1)).toBe('delete /lock');
     expect(events).toContain('handover_timed_out');
   });
@@ -394,6 +476,16 @@ describe('the release of a lease, after its client has given up a write', () => 
     await cluster.reply(ABSENT);
     expect(cluster.calls.filter((call) => call === 'Release')).toHaveLength(2);
     expect(stream.isClosed).toBe(true);
+  });
+
+  it('reports a refused exclusion to all who share it', async () => {
+    const { cluster, client } = await start();
+    const { signal } = new AbortController();
+    const reported: string[] = [];
+    for (const name of ['first', 'second'])
+      track(client[INTERNALS].caller!.excludeAbandonedWrites(signal, 1_000, () => void reported.push(name)));
+    await cluster.reply(refused('TOO_MANY_CLIENTS'));
+    expect(reported).toEqual(['first', 'second']);
   });
 
   it('sends its exclusion while the stream of that write is still stalled', async () => {

@@ -21,10 +21,12 @@ const CODES_OF_ID: ReadonlySet<string> = new Set(['TOO_MANY_CLIENTS', 'TOO_MANY_
 /** A write waits for at most this fraction of its timeout, so that it can still succeed. */
 const WAIT_SHARE_MAX = 1 / 4;
 /**
- * With more abandoned client ids than this, pipelines take turns. After an outage, each of a
- * thousand sessions would otherwise exclude the writes of all the others.
+ * While a session has this many exclusions in flight, the others wait for their turn. After an
+ * outage, each of a thousand sessions would otherwise exclude the writes of all the others.
  */
-const UNSHARED_MAX = 8;
+const TURN_EXCLUSIONS_MIN = 8;
+/** A turn ends after this long without a reply, so that a stalled stream does not block others. */
+const TURN_SILENCE_MS = 200;
 
 /** How a handover waits for the exclusions of other pipelines. */
 export interface ExclusionWait {
@@ -55,12 +57,14 @@ interface Requirement {
 export class Exclusions {
   readonly #abandoned: AbandonedWrites;
   readonly #identity: WriteIdentity;
+  readonly #takesTurns: boolean;
   readonly #flush: () => void;
   /** The unanswered exclusions of other pipelines' writes. */
   readonly #required = new Map<Exclusion, Requirement>();
-  /** A wait whose exclusions are chosen at this pipeline's turn, when few or none are left. */
+  /** A wait whose exclusions are chosen when its handover is next, so that few or none are left. */
   #deferred: ExclusionWait | undefined;
-  #hasTurn = false;
+  /** Set while this pipeline has the turn. */
+  #turnTimer: ReturnType<typeof setTimeout> | undefined;
   /** The exclusions of other pipelines' writes that are in flight. */
   readonly #sent = new Set<Exclusion>();
   #timer: ReturnType<typeof setTimeout> | undefined;
@@ -69,8 +73,13 @@ export class Exclusions {
   /** Why the cluster may not know the client id yet, if another attempt can change that. */
   #obstacle: RefusedReply | undefined;
 
-  /** @param flush - Called when a wait reaches its limit, or another pipeline's turn ends. */
-  constructor(abandoned: AbandonedWrites, identity: WriteIdentity, flush: () => void) {
+  /**
+   * @param takesTurns - True for sessions. Other pipelines are few, and must not depend on the
+   *   connection of the sessions.
+   * @param flush - Called when a wait reaches its limit, or another pipeline's turn ends.
+   */
+  constructor(abandoned: AbandonedWrites, identity: WriteIdentity, takesTurns: boolean, flush: () => void) {
+    this.#takesTurns = takesTurns;
     this.#abandoned = abandoned;
     this.#identity = identity;
     this.#flush = flush;
@@ -78,14 +87,13 @@ export class Exclusions {
 
   /** Makes the next writes follow the abandoned writes of all other pipelines. */
   require(wait: ExclusionWait): void {
-    if (this.#abandoned.size <= UNSHARED_MAX) return this.#requireNow(wait);
-    const earlier = this.#deferred;
-    this.#deferred = earlier !== undefined && earlier.untilMs > performance.now() ? merged(earlier, wait) : wait;
+    this.#deferred = this.#deferred === undefined ? wait : merged(this.#deferred, wait);
   }
 
   /** From now on nothing waits for a reply, because the process is exiting. */
   onExit(): void {
     this.#isExiting = true;
+    this.#endTurn();
   }
 
   /** Like `OperationQueue.nextToSend`, with the exclusions that must precede an operation. */
@@ -178,7 +186,7 @@ export class Exclusions {
     const wait = this.#deferred;
     if (wait === undefined || !precedes(wait, next)) return false;
     const { waitingForTurn } = this.#abandoned;
-    if (waitingForTurn === undefined || this.#hasTurn) {
+    if (waitingForTurn === undefined || !this.#takesTurns || this.#turnTimer !== undefined) {
       this.#requireNow(wait);
     } else if (this.#holds(next, [{ wait, isSent: false }])) {
       waitingForTurn.add(this.#flush);
@@ -189,18 +197,27 @@ export class Exclusions {
   }
 
   #onSent(exclusion: Exclusion): void {
-    if (this.#sent.add(exclusion).size < UNSHARED_MAX || this.#abandoned.waitingForTurn !== undefined) return;
-    this.#hasTurn = true;
+    if (!this.#takesTurns || this.#sent.add(exclusion).size < TURN_EXCLUSIONS_MIN) return;
+    if (this.#abandoned.waitingForTurn !== undefined) return;
     this.#abandoned.waitingForTurn = new Set();
+    this.#extendTurn();
   }
 
   #onAnswered(exclusion: Exclusion): void {
-    if (this.#sent.delete(exclusion) && this.#sent.size === 0) this.#endTurn();
+    if (!this.#sent.delete(exclusion) || this.#turnTimer === undefined) return;
+    if (this.#sent.size === 0) this.#endTurn();
+    else this.#extendTurn();
+  }
+
+  #extendTurn(): void {
+    clearTimeout(this.#turnTimer);
+    this.#turnTimer = backgroundTimeout(() => this.#endTurn(), TURN_SILENCE_MS);
   }
 
   #endTurn(): void {
-    if (!this.#hasTurn) return;
-    this.#hasTurn = false;
+    if (this.#turnTimer === undefined) return;
+    clearTimeout(this.#turnTimer);
+    this.#turnTimer = undefined;
     const waiting = this.#abandoned.waitingForTurn ?? [];
     this.#abandoned.waitingForTurn = undefined;
     for (const flush of waiting) flush();
@@ -246,9 +263,13 @@ function keyOf({ clientId, requestId }: Exclusion): string {
   return `${clientId} ${requestId}`;
 }
 
-/** One wait for two handovers: it begins at the earlier one, and has the nearer limit. */
+/**
+ * One wait for two handovers: it begins at the earlier one, and has the nearer limit. An earlier
+ * limit that has passed is ignored, because its handover may have been given up long ago.
+ */
 function merged(earlier: ExclusionWait, later: ExclusionWait): ExclusionWait {
-  return later.untilMs < earlier.untilMs ? { ...later, position: earlier.position } : earlier;
+  const keepsLimit = earlier.untilMs <= later.untilMs && earlier.untilMs > performance.now();
+  return keepsLimit ? earlier : { ...later, position: earlier.position };
 }
 
 /** Whether an exclusion with this wait, or with one that is over, is sent before `next`. */

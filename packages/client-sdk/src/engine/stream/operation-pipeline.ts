@@ -129,7 +129,9 @@ export class OperationPipeline implements StreamConnectionEvents {
     this.watchProgress = options.streaming && new options.streaming.WatchProgress(options.activity.watching, this);
     this.#watchRequests = isForWatches ? new WatchRequests(() => this.#renewWatches()) : undefined;
     this.#identity = new WriteIdentity(options.activity.abandonedWrites);
-    this.exclusions = new Exclusions(options.activity.abandonedWrites, this.#identity, () => this.#flushLater());
+    this.exclusions = new Exclusions(options.activity.abandonedWrites, this.#identity, session !== undefined, () =>
+      this.#flushLater(),
+    );
     this.#writer = new OperationWriter({
       identity: this.#identity,
       exclusions: this.exclusions,

@@ -31,7 +31,7 @@ function send(operations: readonly Operation[], welcome: { valueBytesMax: number
   const queue = new OperationQueue({ ...counts, bounds: CLIENT_BOUNDS });
   const abandoned = new AbandonedWrites();
   const identity = new WriteIdentity(abandoned);
-  const exclusions = new Exclusions(abandoned, identity, nothing);
+  const exclusions = new Exclusions(abandoned, identity, false, nothing);
   const writer = new OperationWriter({ identity, exclusions, session: undefined, seen: undefined });
   writer.sizes = sizesOf(create(AttachWelcomeSchema, welcome));
   for (const operation of operations) queue.add(operation);
