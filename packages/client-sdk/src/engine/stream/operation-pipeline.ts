@@ -290,7 +290,6 @@ export class OperationPipeline implements StreamConnectionEvents {
     this.#connection.close();
     this.#options.options.diagnostics.onIdle(this);
     this.#callers.close();
-    this.exclusions.onDown();
     this.progress.onEnd();
     this.watchProgress?.onEnd();
     for (const operation of this.#queue.takeAll()) {
