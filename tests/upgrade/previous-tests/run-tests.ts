@@ -1,4 +1,4 @@
-import { relative } from 'node:path';
+import { relative, resolve } from 'node:path';
 import { parseCLI, startVitest, type TestModule } from 'vitest/node';
 import type { Outcome } from './verdict.js';
 
@@ -17,7 +17,10 @@ export async function runTests(directory: string, args: readonly string[]): Prom
   const vitest = await startVitest('test', filter, { mode: 'quick+ci', ...options });
   await vitest.close();
   const outcomes = vitest.state.getTestModules().flatMap(outcomesOf);
-  if (vitest.state.getUnhandledErrors().length > 0) {
+  // A failed test does not await its remaining promises, so their rejections are no further failure.
+  const failedFiles = outcomes.filter(({ state }) => state === 'failed').map(({ file }) => resolve(file));
+  const errors = vitest.state.getUnhandledErrors() as { readonly VITEST_TEST_PATH?: string }[];
+  if (errors.some(({ VITEST_TEST_PATH: path = '' }) => !failedFiles.includes(path))) {
     outcomes.push({ file: 'unhandled errors', test: '', state: 'failed' });
   }
   return outcomes;
