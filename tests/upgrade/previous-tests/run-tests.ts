@@ -17,7 +17,7 @@ export async function runTests(directory: string, args: readonly string[]): Prom
   const vitest = await startVitest('test', filter, { mode: 'quick+ci', ...options });
   await vitest.close();
   const outcomes = vitest.state.getTestModules().flatMap(outcomesOf);
-  // A failed test does not await its remaining promises, so their rejections are no further failure.
+  // A failed test leaves its promises pending, so their rejections are no further failure.
   const failedFiles = outcomes.filter(({ state }) => state === 'failed').map(({ file }) => resolve(file));
   const errors = vitest.state.getUnhandledErrors() as { readonly VITEST_TEST_PATH?: string }[];
   if (errors.some(({ VITEST_TEST_PATH: path = '' }) => !failedFiles.includes(path))) {

@@ -102,7 +102,7 @@ export class ZnodeChanges {
   #isBatchOfConsumer(write: Change['write']): boolean {
     if (write.length < 2 || write.length > BATCH_CHANGES_MAX) return false;
     const parent = parentOf(write[0]!.path);
-    const isItem = (each: Change): boolean =>
+    const isItem = (each: Change['write'][number]): boolean =>
       each.type === 'deleted' && parentOf(each.path) === parent && this.#listedAuthorOf(each) === 'unknown';
     const isBatch = this.#isBatch.get(write) ?? write.every(isItem);
     this.#isBatch.set(write, isBatch);
