@@ -131,7 +131,7 @@ describe.skipIf(!hasChromium)('the pages of locks and sessions', () => {
     const rows = page.locator('tbody tr');
     expect(await rows.count()).toBe(4);
     const lease = rows.filter({ hasText: '/locks/deploy' });
-    expect(await lease.innerText()).toContain('alive');
+    expect(await lease.innerText()).toMatch(/lease, .+ left/);
     expect(await lease.locator('.tag').count()).toBe(0);
 
     await page.getByRole('button', { name: '4 sessions of web-2' }).click();

@@ -46,6 +46,11 @@ export const INTENDED_CHANGES: readonly IntendedChange[] = [
     reason: HINT_FLAGS,
   },
   {
+    file: 'tests/console/locks.nightly.test.ts',
+    test: 'the pages of locks and sessions > the sessions page has one row for each client, and shows a lease as healthy',
+    reason: 'The console shows the time that a lease has left, instead of "alive".',
+  },
+  {
     file: 'tests/docs/command-line.test.ts',
     test: 'the reference of the command line tells what the table of commands holds',
     reason: 'The help of `history`, `undo`, `status` and other commands describes their changes.',
