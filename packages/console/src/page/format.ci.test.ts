@@ -1,4 +1,6 @@
-import { expect, it } from 'vitest';
+// @module-tag stepped-clock
+import { createClient } from '@zkl/client-sdk/web';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { bytes, duration, messageOf, shortDuration, zxidText } from './format.js';
 
 it('formats sizes without rounding up to 1000 of a unit', () => {
@@ -26,10 +28,13 @@ it('splits a zxid into epoch and counter', () => {
   expect(zxidText(0x2_ffff_ffffn)).toBe('2:4294967295');
 });
 
-it('gives no advice about endpoints', () => {
-  expect(messageOf(new Error('No server responded. Check the endpoints, and that the servers are running.'))).toBe(
-    "No server responded. Try again when this page's server responds.",
-  );
+it("replaces the SDK's advice about endpoints", async () => {
+  vi.stubGlobal('fetch', () => Promise.reject(new TypeError('Failed to fetch')));
+  onTestFinished(() => void vi.unstubAllGlobals());
+  await using client = createClient({ endpoints: ['http://127.0.0.1:1'], timeoutMs: 200 });
+  const message = await client.get('/').then(String, messageOf);
+  expect(message).toMatch(/\. Try again when this page's server responds\.$/);
+  expect(message).not.toContain('endpoints');
 });
 
 it('escapes what an error message quotes', () => {
