@@ -110,7 +110,6 @@ class ScriptedCluster {
     this.#add(stream);
     setImmediate(() => (this.onHello ? this.onHello(stream) : this.#welcome(stream)));
     return {
-      writesAtOnce: true,
       send: (bytes) => {
         const { hello, operations, ping } = fromBinary(AttachRequestSchema, bytes);
         stream.hello ??= hello;

@@ -47,10 +47,6 @@ export class AttachStream implements SessionStream {
     if (hello.session === undefined) this.#stream.sendEarly?.();
   }
 
-  get writesAtOnce(): boolean {
-    return this.#stream.writesAtOnce === true;
-  }
-
   sendOperations(operations: Uint8Array): boolean {
     return this.#stream.send(encodeBytesField(OPERATIONS_FIELD, operations));
   }

@@ -43,7 +43,6 @@ export interface ExchangeDependencies {
  * sent only once the server is known to belong to the client's cluster.
  */
 export class ExchangeStream implements SessionStream {
-  readonly writesAtOnce = false;
   readonly #channel: Channel;
   readonly #dependencies: ExchangeDependencies;
   readonly #listener: SessionStreamListener;

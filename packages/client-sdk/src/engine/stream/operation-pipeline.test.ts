@@ -38,39 +38,6 @@ describe('a call', () => {
     expect(first.received).toEqual(['delete /a', 'delete /b', 'watch /c']);
   });
 
-  it.each([
-    [31, 0, 31],
-    [64, 0, 32],
-    [64, 1_000, 64],
-  ])('among %i with %i bytes each is in a first message of %i, and keeps its order', async (count, bytes, size) => {
-    const { client, first } = await start();
-    first.isFull = true;
-    const paths = Array.from({ length: count }, (_, at) => `/${at}`);
-    for (const path of paths) track(client.set(path, new Uint8Array(bytes)));
-    await advance();
-    expect(first.received).toHaveLength(size);
-    first.drain();
-    expect(first.received).toEqual(paths.map((path) => `set ${path}`));
-  });
-
-  it('is in one message with the reads behind it', async () => {
-    const { client, first } = await start();
-    first.isFull = true;
-    for (let at = 0; at < 64; at++) track(client.exists(`/${at}`));
-    await advance();
-    expect(first.received).toHaveLength(64);
-  });
-
-  it('is in one message with the control operation behind it', async () => {
-    const { client, first } = await start();
-    first.isFull = true;
-    for (let at = 0; at < 32; at++) track(client.set(`/${at}`, ''));
-    trackWatch(client, '/watched');
-    for (let at = 32; at < 63; at++) track(client.set(`/${at}`, ''));
-    await advance();
-    expect(first.received.slice(31)).toEqual(['set /31', 'watch /watched']);
-  });
-
   it('is sent when a reply makes space, and refused beyond the limit of the queue', async () => {
     const { cluster, client, first } = await start({ readsInFlightMax: 1, readsQueuedMax: 1 });
     const calls = ['/a', '/b', '/c'].map((path) => track(client.exists(path)));

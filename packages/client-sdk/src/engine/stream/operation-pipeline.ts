@@ -328,15 +328,13 @@ export class OperationPipeline implements StreamConnectionEvents {
     this.#connection.open?.defer(this.flush);
   }
 
-  /** Sends the queued operations, in as many messages as the writer makes of them. */
+  /** Sends the queued operations, in one message unless they exceed the message size. */
   readonly flush = (): void => {
     this.#flushing = false;
     if (this.#moving && this.isOpen && this.isAnswered() && this.isWanted()) return this.#connection.move();
     let stream = this.#connection.open;
     while (stream !== undefined && !this.#full && !this.#moving && this.#gap === undefined) {
-      const message = this.#writer.next(this.#queue, stream.writesAtOnce, (operation, error) =>
-        this.#callers.reject(operation, error),
-      );
+      const message = this.#writer.next(this.#queue, (operation, error) => this.#callers.reject(operation, error));
       if (message.byteLength === 0) break;
       this.#full = !stream.sendOperations(message);
       this.#connection.armSilence();

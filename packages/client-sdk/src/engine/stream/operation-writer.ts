@@ -16,23 +16,6 @@ const KEPT_BYTES_MAX = 1_048_576;
  */
 const NO_CHANGE = { kind: 'transaction', compares: [], then: [], else: [] } as const;
 
-/** A smaller burst gains less than a second replication round costs. */
-const SPLIT_OPERATIONS = { min: 32, max: 256 };
-/** A larger first message could fill the send buffer, which would delay the second. */
-const FIRST_PART_BYTES_MAX = 12 * 1024;
-
-/**
- * The number of operations for the next message. Callers that are answered together also write
- * together, so the client and the server would take turns in being idle. If their burst is sent in
- * two messages, each side can work on one half while the other side has the other.
- */
-function firstPartOf({ waiting, inFlight }: OperationQueue): number {
-  if (inFlight.first !== undefined) return Infinity;
-  let count = 0;
-  for (let next = waiting.first; next !== undefined && count < SPLIT_OPERATIONS.max; next = next.next) count++;
-  return count < SPLIT_OPERATIONS.min ? Infinity : count >> 1;
-}
-
 /** The values that are encoded along with each operation. */
 export interface OperationWriterOptions {
   readonly identity: WriteIdentity;
@@ -56,10 +39,8 @@ export class OperationWriter {
   /**
    * Encodes the next message from the queued operations, up to the batch size. The returned bytes
    * are valid only until the next call.
-   *
-   * @param maySplit - Whether a second message would leave as early as this one.
    */
-  next(queue: OperationQueue, maySplit: boolean, refuse: (operation: Operation, error: ZklError) => void): Uint8Array {
+  next(queue: OperationQueue, refuse: (operation: Operation, error: ZklError) => void): Uint8Array {
     const kept = this.#writer.bytes.length;
     // Keep a large buffer while the next write is large too.
     if (kept > KEPT_BYTES_MAX && (queue.waiting.first?.bytes ?? 0) < kept / 4) this.#writer = new ByteWriter(16_384);
@@ -68,7 +49,6 @@ export class OperationWriter {
     writer.reset();
     const nowMs = performance.now();
     const { exclusions } = this.#options;
-    let left = maySplit ? firstPartOf(queue) : Infinity;
     for (let next = exclusions.nextToSend(queue); next !== undefined; next = exclusions.nextToSend(queue)) {
       const start = writer.length;
       // A large operation is sent in a message of its own.
@@ -89,9 +69,6 @@ export class OperationWriter {
       }
       queue.onSent(next);
       if (writer.length >= sizes.message) break;
-      // Only a write begins the second message. An `awaitTurn` must arrive with the write that it
-      // refers to, and reads that arrive together are usually answered from the same state.
-      if (--left <= 0 && writer.length <= FIRST_PART_BYTES_MAX && queue.waiting.first?.isWrite === true) break;
     }
     return writer.bytes.subarray(0, writer.length);
   }

@@ -40,8 +40,6 @@ export interface SessionStreamListener {
  * and never retries.
  */
 export interface SessionStream {
-  /** See `ChannelStream.writesAtOnce`. */
-  readonly writesAtOnce: boolean;
   /**
    * Sends one or more encoded operations. False means that the buffer is full: wait for `onDrain`.
    */

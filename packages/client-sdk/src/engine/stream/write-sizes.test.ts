@@ -38,7 +38,7 @@ function send(operations: readonly Operation[], welcome: { valueBytesMax: number
   const refused: ZklError[] = [];
   const messages: { readonly bytes: number; readonly writes: number }[] = [];
   for (;;) {
-    const message = writer.next(queue, false, (_, error) => refused.push(error));
+    const message = writer.next(queue, (_, error) => refused.push(error));
     if (message.byteLength === 0) return { messages, refused, queue };
     const reader = new OperationReader();
     reader.reset(message);

@@ -80,11 +80,6 @@ export interface ChannelStream {
    */
   send(message: Uint8Array): boolean;
   /**
-   * Whether each message is passed to the operating system within `send`. Otherwise a second one
-   * waits for a later event loop iteration, which never comes if the process exits.
-   */
-  readonly writesAtOnce?: boolean;
-  /**
    * Lets the messages sent so far leave before the server's greeting, which saves a round trip.
    * They must have no effect and no secret: any program may receive them, and they count as unsent.
    */

@@ -7,8 +7,6 @@ const BUFFERED_BYTES_MAX = 1_048_576;
 
 /** The interface through which a connection sends the messages of one call. */
 export interface CallWriter {
-  /** See `ChannelStream.writesAtOnce`. */
-  readonly writesAtOnce?: boolean;
   /** Returns the number of buffered bytes if `onDrain` will follow; otherwise 0. */
   write(message: Uint8Array): number;
   /** Half-closes the call. Absent for protocols that do not need it. */
@@ -50,10 +48,6 @@ export class Call implements ChannelStream {
   /** Whether the call was started on a connection, and so may have reached the server. */
   get hasBegun(): boolean {
     return this.#writer !== undefined;
-  }
-
-  get writesAtOnce(): boolean {
-    return this.#writer?.writesAtOnce === true;
   }
 
   /** The messages that wait for a connection. */

@@ -25,7 +25,7 @@ import {
 import { PING_RECEIVING } from '@zkl/wire/internal';
 import { decodeAnswer, ENDED, garbled, lost } from '../channel/call-results.js';
 import type { Failed } from '../channel/channel.js';
-import { Call, type CallWriter } from '../connection/call.js';
+import { Call } from '../connection/call.js';
 import type { Connection, ConnectionEvents } from '../connection/connection.js';
 import { ResetPacer } from '../connection/reset-pacer.js';
 
@@ -41,7 +41,6 @@ export class DirectConnection implements Connection {
   readonly #socket: Duplex;
   readonly #events: ConnectionEvents;
   readonly #cutter: FrameCutter;
-  readonly #isPlainTcp: boolean;
   readonly #calls = new Map<number, Call>();
   readonly #pacer = new ResetPacer();
   /** The part of the server's greeting that has arrived so far. */
@@ -58,13 +57,9 @@ export class DirectConnection implements Connection {
   #outgoing = 0;
   #incoming = 0;
 
-  /**
-   * @param socket - May still be connecting.
-   * @param isPlainTcp - Whether it is known to be a TCP socket, with no TLS or other layer on top.
-   */
-  constructor(socket: Duplex, messageBytesMax: number, events: ConnectionEvents, isPlainTcp = false) {
+  /** @param socket - May still be connecting. */
+  constructor(socket: Duplex, messageBytesMax: number, events: ConnectionEvents) {
     this.#socket = socket;
-    this.#isPlainTcp = isPlainTcp;
     this.#events = events;
     this.#cutter = new FrameCutter(messageBytesMax);
     socket.on('connect', () => this.#onConnect());
@@ -89,12 +84,7 @@ export class DirectConnection implements Connection {
     const early = this.#early?.call === call ? this.#early : undefined;
     const id = early?.id ?? this.#sendStart(call);
     this.#calls.set(id, call);
-    const writer: CallWriter = {
-      writesAtOnce: this.#isPlainTcp,
-      write: (message) => this.#send(id, message),
-      giveUp: () => this.#giveUp(id),
-    };
-    call.begin(writer, early?.messages);
+    call.begin({ write: (message) => this.#send(id, message), giveUp: () => this.#giveUp(id) }, early?.messages);
   }
 
   sendEarly(call: Call): void {

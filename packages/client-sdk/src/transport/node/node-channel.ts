@@ -238,7 +238,7 @@ export function nodeChannels(dial?: Dial, tls = new ClientTls({}), open: Set<Con
     const { messageBytesMax } = target;
     return new NodeChannel(
       target,
-      listed((events) => new DirectConnection(dialTo(dialDirect, url), messageBytesMax, events, dial === undefined)),
+      listed((events) => new DirectConnection(dialTo(dialDirect, url), messageBytesMax, events)),
       http2,
     );
   };
