@@ -30,15 +30,23 @@ async function useLocks(site: Site, parent = '/locks'): Promise<void> {
   }
 }
 
-test('a consumer that deletes several items in one write does not hide the last change', async () => {
+test.each([
+  { does: 'takes two items', from: ['tasks', 'tasks'], to: [] },
+  { does: 'takes from two queues', from: ['tasks', 'urgent'], to: [] },
+  { does: 'moves an item', from: ['tasks'], to: ['urgent'] },
+])('a consumer that $does in one write does not hide the last change', async ({ from, to }) => {
   await using cleanup = new Cleanup();
   const site = await startSite(cleanup);
   const { client } = site;
-  const root = await site.tree({ host: 'old', tasks: null });
+  const root = await site.tree({ host: 'old', tasks: null, urgent: null });
   await client.set(`${root}/host`, 'wrong');
-  const add = async () => (await client.create(`${root}/tasks/t-`, 'job', { sequential: true })).path;
-  const [one, other] = [await add(), await add()];
-  await client.transaction().delete(one).delete(other).commit();
+  const batch = client.transaction();
+  for (const queue of from) {
+    const item = await client.create(`${root}/${queue}/t-`, 'job', { sequential: true });
+    batch.delete(item.path);
+  }
+  for (const queue of to) batch.create(`${root}/${queue}/t-`, 'job', { sequential: true });
+  await batch.commit();
   await site.run(printed((await site.run(['undo', root])).stderr));
   expect((await client.get(`${root}/host`)).text()).toBe('old');
 });

@@ -148,6 +148,9 @@ describe('the transactions of an apply', () => {
 
   it.each([
     { changes: ['=/app/flag'], isJoined: false },
+    { changes: ['=/app/old'], isJoined: false },
+    { changes: ['+/app/new', '+/app/new/key'], isJoined: false },
+    { changes: ['+/app/new', '+/app/new/a', '+/app/new/b'], isJoined: true },
     { changes: ['-/app/db/host', '-/app/db 1'], isJoined: false },
     { changes: ['-/app/old/last', '-/app/old 513'], isJoined: true },
   ])('may end with a full one: $changes 8 s later is a part of them: $isJoined', ({ changes, isJoined }) => {
@@ -156,6 +159,14 @@ describe('the transactions of an apply', () => {
     log.timeMs += 8_000;
     const at = log.write(...changes);
     expect(log.undo().at).toBe(isJoined ? before : at);
+  });
+
+  it('are apart from a later deletion of what they updated', () => {
+    const log = new Log();
+    log.write(...many(512, '=/app/db/a'));
+    log.timeMs += 8_000;
+    const at = log.write(...many(512, '-/app/db/a'), '-/app/db 512');
+    expect(log.undo()).toMatchObject({ at, isIncomplete: false });
   });
 
   it('are apart from a write that follows the next command', () => {

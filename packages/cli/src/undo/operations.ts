@@ -168,7 +168,10 @@ function continuation(write: Write, groups: readonly Group[]): Group | undefined
  */
 function isByHand(write: Write, earlier: Write): boolean {
   const top = topOf(write);
-  return write.changes.every(({ path }) => path === top || isBelow(path, top)) && !isBelow(topOf(earlier), top);
+  const endsWithDeletion = ({ changes }: Write): boolean => changes.at(-1)!.type === 'deleted';
+  if (endsWithDeletion(earlier) && endsWithDeletion(write) && isBelow(topOf(earlier), top)) return false;
+  const isNewAncestor = ({ type, path }: PastChange): boolean => type === 'created' && isBelow(top, path);
+  return write.changes.every((change) => change.path === top || isBelow(change.path, top) || isNewAncestor(change));
 }
 
 /** A write deletes children before their parent. */

@@ -98,13 +98,11 @@ export class ZnodeChanges {
     return path !== this.#root && (change.extent === 'alone' || this.#isBatchOfConsumer(change.write));
   }
 
-  /** Whether a write only deletes a few siblings that `undo` leaves deleted, such as items. */
+  /** Whether a small write has only changes that `undo` leaves, such as taking or moving items. */
   #isBatchOfConsumer(write: Change['write']): boolean {
     if (write.length < 2 || write.length > BATCH_CHANGES_MAX) return false;
-    const parent = parentOf(write[0]!.path);
-    const isItem = (each: Change['write'][number]): boolean =>
-      each.type === 'deleted' && parentOf(each.path) === parent && this.#listedAuthorOf(each) === 'unknown';
-    const isBatch = this.#isBatch.get(write) ?? write.every(isItem);
+    const stays = (each: ZnodeChange): boolean => each.extent !== 'parent' && this.#listedAuthorOf(each) !== 'other';
+    const isBatch = this.#isBatch.get(write) ?? write.every(stays);
     this.#isBatch.set(write, isBatch);
     return isBatch;
   }
