@@ -6,7 +6,7 @@ import { showName } from '../output/bytes.js';
 import { countOf } from '../output/stat.js';
 import { nameOf, parentOf } from '../transfer/entry.js';
 import { PAUSE_MS_MAX, SLOW_PAUSE_MS_MAX } from './loops.js';
-import { isAlone, isLarge, isLoss, type Operation, topOf, type Write } from './operations.js';
+import { haveCommonPath, isAlone, isLarge, isLoss, type Operation, topOf, type Write } from './operations.js';
 
 export interface Doubts {
   readonly notes: readonly string[];
@@ -190,9 +190,7 @@ function isResumed(earlier: Operation, later: Operation): boolean {
   }
   // The last transaction of an `apply` may be small.
   if (!isLarge(after) && (earlier.writes.length === 1 || after.counted.length < 2)) return false;
-  // One command writes no znode twice.
-  const paths = new Set(before.counted.map(({ path }) => path));
-  return before.counted.at(-1)!.type === after.counted[0]!.type && !after.counted.some(({ path }) => paths.has(path));
+  return before.counted.at(-1)!.type === after.counted[0]!.type && !haveCommonPath(before, after);
 }
 
 /** The operation that a write belongs to. */

@@ -161,11 +161,15 @@ describe('the transactions of an apply', () => {
     expect(log.undo().at).toBe(isJoined ? before : at);
   });
 
-  it('are apart from a later deletion of what they updated', () => {
+  it.each([
+    ['deletion', '=/app/db/z', [...many(511, '-/app/db/a'), '-/app/db/z', '-/app/db 512']],
+    ['deletion', '-/app/db/z', [...many(511, '-/app/db/a'), '-/app/db 512']],
+    ['update', '=/app/db/z', ['=/app/db/a1', '=/app/db/a2']],
+  ])('are apart from a later %s of what they updated, if they end with %s', (_, last, changes) => {
     const log = new Log();
-    log.write(...many(512, '=/app/db/a'));
+    log.write(...many(511, '=/app/db/a'), last);
     log.timeMs += 8_000;
-    const at = log.write(...many(512, '-/app/db/a'), '-/app/db 512');
+    const at = log.write(...changes);
     expect(log.undo()).toMatchObject({ at, isIncomplete: false });
   });
 

@@ -159,7 +159,14 @@ function continuation(write: Write, groups: readonly Group[]): Group | undefined
     .sort((a, b) => Number(a.first.zxid - b.first.zxid));
   const near = later.filter(({ first }) => first.timeMs - later[0]!.first.timeMs <= PAUSE_MS_MAX);
   const next = near.find(({ first }) => (isFull ? first.counted.length > 1 : isLarge(first))) ?? near[0];
-  return next !== undefined && isByHand(next.first, write) && !next.accepts(write, PAUSE_MS_MAX) ? undefined : next;
+  if (next === undefined || next.accepts(write, PAUSE_MS_MAX)) return next;
+  return isByHand(next.first, write) || haveCommonPath(write, next.first) ? undefined : next;
+}
+
+/** One command writes no znode twice, so such writes belong to different commands. */
+export function haveCommonPath(one: Write, other: Write): boolean {
+  const paths = new Set(one.counted.map(({ path }) => path));
+  return other.counted.some(({ path }) => paths.has(path));
 }
 
 /**
