@@ -4,9 +4,9 @@ import type { Until } from '@zkl/server/backup';
 import { epochOf, hexZxid } from '../base/zxid.js';
 import { showName } from '../output/bytes.js';
 import { countOf } from '../output/stat.js';
-import { nameOf, parentOf } from '../transfer/entry.js';
+import { isBelow, nameOf, parentOf } from '../transfer/entry.js';
 import { PAUSE_MS_MAX, SLOW_PAUSE_MS_MAX } from './loops.js';
-import { haveCommonPath, isAlone, isLarge, isLoss, type Operation, topOf, type Write } from './operations.js';
+import { isAlone, isFull, isLarge, isLoss, type Operation, topOf, type Write } from './operations.js';
 
 export interface Doubts {
   readonly notes: readonly string[];
@@ -188,9 +188,29 @@ function isResumed(earlier: Operation, later: Operation): boolean {
     const [one, other] = [topOf(before), topOf(lastOf(later))];
     return one !== other && nameOf(one) === nameOf(other) && earlier.counts.deleted > 0 && later.counts.deleted > 0;
   }
+  if (haveCommonPath(before, after)) return false;
+  if (isFull(before) && !isByHand(after, before)) return true;
   // The last transaction of an `apply` may be small.
   if (!isLarge(after) && (earlier.writes.length === 1 || after.counted.length < 2)) return false;
-  return before.counted.at(-1)!.type === after.counted[0]!.type && !haveCommonPath(before, after);
+  return before.counted.at(-1)!.type === after.counted[0]!.type;
+}
+
+/** One command writes no znode twice, so such writes belong to different commands. */
+function haveCommonPath(one: Write, other: Write): boolean {
+  const paths = new Set(one.counted.map(({ path }) => path));
+  return other.counted.some(({ path }) => paths.has(path));
+}
+
+/**
+ * Whether a write changes one znode or subtree that an earlier write has not begun to delete. The
+ * last transaction of an `apply` can be full too, so this is rather the next command.
+ */
+function isByHand(write: Write, earlier: Write): boolean {
+  const top = topOf(write);
+  const endsWithDeletion = ({ changes }: Write): boolean => changes.at(-1)!.type === 'deleted';
+  if (endsWithDeletion(earlier) && endsWithDeletion(write) && isBelow(topOf(earlier), top)) return false;
+  const isNewAncestor = ({ type, path }: PastChange): boolean => type === 'created' && isBelow(top, path);
+  return write.changes.every((change) => change.path === top || isBelow(change.path, top) || isNewAncestor(change));
 }
 
 /** The operation that a write belongs to. */

@@ -135,10 +135,10 @@ describe('earlier deletions stay apart, and are offered,', () => {
 });
 
 describe('the transactions of an apply', () => {
-  it('are one change, across an election and the writes of others', () => {
+  it('are one change, across the writes of others', () => {
     const log = new Log();
     const at = log.write(...many(512, '-/app/a'));
-    log.timeMs += 30_000;
+    log.timeMs += 1_500;
     log.each(['=/app/x']);
     log.write(...many(512, '-/app/b'));
     log.each(['=/app/x']);
@@ -147,19 +147,23 @@ describe('the transactions of an apply', () => {
   });
 
   it.each([
-    { changes: ['=/app/flag'], isJoined: false },
-    { changes: ['=/app/old'], isJoined: false },
-    { changes: ['+/app/new', '+/app/new/key'], isJoined: false },
-    { changes: ['+/app/new', '+/app/new/a', '+/app/new/b'], isJoined: true },
-    { changes: ['-/app/db/host', '-/app/db 1'], isJoined: false },
-    { changes: ['-/app/old/last', '-/app/old 513'], isJoined: true },
-  ])('may end with a full one: $changes 8 s later is a part of them: $isJoined', ({ changes, isJoined }) => {
-    const log = new Log();
-    const before = log.write(...many(512, '-/app/old/a'));
-    log.timeMs += 8_000;
-    const at = log.write(...changes);
-    expect(log.undo().at).toBe(isJoined ? before : at);
-  });
+    { changes: ['=/app/flag'], isIncomplete: false },
+    { changes: ['=/app/old'], isIncomplete: false },
+    { changes: ['+/app/new', '+/app/new/key'], isIncomplete: false },
+    { changes: ['+/app/new', '+/app/new/a', '+/app/new/b'], isIncomplete: true },
+    { changes: ['-/app/db/host', '-/app/db 1'], isIncomplete: false },
+    { changes: ['-/app/old/last', '-/app/old 513'], isIncomplete: true },
+    { changes: ['=/app/host', '=/app/port'], isIncomplete: true },
+  ])(
+    'stay, and are offered, if $changes follows 8 s later (exit code 4: $isIncomplete)',
+    ({ changes, isIncomplete }) => {
+      const log = new Log();
+      const before = log.write(...many(512, '-/app/old/a'));
+      log.timeMs += 8_000;
+      const at = log.write(...changes);
+      expect(log.undo()).toMatchObject({ at, offered: [before], isIncomplete });
+    },
+  );
 
   it.each([
     ['deletion', '=/app/db/z', [...many(511, '-/app/db/a'), '-/app/db/z', '-/app/db 512']],

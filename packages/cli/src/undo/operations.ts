@@ -148,37 +148,23 @@ function emptiedFor(write: Write, deletedAloneBy: ReadonlyMap<string, Group>): G
   return undefined;
 }
 
-/** The operation that continues a large write. Writes of other clients may come between. */
+/**
+ * The operation that continues a large write. Writes of other clients may come between. After a
+ * longer pause, a stalled `apply` looks like a correct one that a mistake has followed.
+ */
 function continuation(write: Write, groups: readonly Group[]): Group | undefined {
-  const operations = write.changes.reduce((sum, { type }) => sum + (type === 'created' ? 1 : 2), 0);
-  const isFull = operations >= FULL_OPERATIONS.min && operations <= FULL_OPERATIONS.max;
-  const pauseMs = isFull ? SLOW_PAUSE_MS_MAX : PAUSE_MS_MAX;
   const later = groups
     .slice(-BETWEEN_MAX)
-    .filter((group) => group.accepts(write, pauseMs))
+    .filter((group) => group.accepts(write, PAUSE_MS_MAX))
     .sort((a, b) => Number(a.first.zxid - b.first.zxid));
-  const near = later.filter(({ first }) => first.timeMs - later[0]!.first.timeMs <= PAUSE_MS_MAX);
-  const next = near.find(({ first }) => (isFull ? first.counted.length > 1 : isLarge(first))) ?? near[0];
-  if (next === undefined || next.accepts(write, PAUSE_MS_MAX)) return next;
-  return isByHand(next.first, write) || haveCommonPath(write, next.first) ? undefined : next;
+  const continues = isFull(write) ? ({ counted }: Write): boolean => counted.length > 1 : isLarge;
+  return later.find(({ first }) => continues(first)) ?? later[0];
 }
 
-/** One command writes no znode twice, so such writes belong to different commands. */
-export function haveCommonPath(one: Write, other: Write): boolean {
-  const paths = new Set(one.counted.map(({ path }) => path));
-  return other.counted.some(({ path }) => paths.has(path));
-}
-
-/**
- * Whether a write changes one znode or subtree that an earlier write has not begun to delete. The
- * last transaction of an `apply` can be full too, so this is rather the next command.
- */
-function isByHand(write: Write, earlier: Write): boolean {
-  const top = topOf(write);
-  const endsWithDeletion = ({ changes }: Write): boolean => changes.at(-1)!.type === 'deleted';
-  if (endsWithDeletion(earlier) && endsWithDeletion(write) && isBelow(topOf(earlier), top)) return false;
-  const isNewAncestor = ({ type, path }: PastChange): boolean => type === 'created' && isBelow(top, path);
-  return write.changes.every((change) => change.path === top || isBelow(change.path, top) || isNewAncestor(change));
+/** Whether a write has as many operations as `apply` puts into one transaction. */
+export function isFull({ changes }: Write): boolean {
+  const operations = changes.reduce((sum, { type }) => sum + (type === 'created' ? 1 : 2), 0);
+  return operations >= FULL_OPERATIONS.min && operations <= FULL_OPERATIONS.max;
 }
 
 /** A write deletes children before their parent. */
