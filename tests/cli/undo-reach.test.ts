@@ -81,7 +81,8 @@ describe('a loop over the children of a znode that stays', () => {
   /** The script of the manual. */
   async function undoLast(site: Site, root: string) {
     const { lines } = await site.run(['undo', root, '--dry-run', '--json']);
-    return site.run(['undo', root, '--at', String(lines().at(-1)!['at'])]);
+    const { at, complete } = lines().at(-1)!;
+    return { complete, ...(await site.run(['undo', root, '--at', String(at)])) };
   }
 
   test('is taken back whole only if it has left no child', async () => {
@@ -91,9 +92,12 @@ describe('a loop over the children of a znode that stays', () => {
     const [before, at] = [await site.dump(emptied), await now(site)];
     for (const parent of [root, emptied])
       await Promise.all(Object.keys(numbered(5)).map((name) => site.client.delete(`${parent}/${name}`)));
-    expect((await undoLast(site, emptied)).code).toBe(0);
+    expect(await undoLast(site, emptied)).toMatchObject({ code: 0, complete: true });
     expect(await site.dump(emptied)).toEqual(before);
-    expect(await undoLast(site, root)).toMatchObject({ code: 4, stderr: containing(`--at ${at} takes back all`) });
+    expect(await undoLast(site, root)).toMatchObject({
+      complete: false,
+      stderr: containing(`--at ${at} takes back all`),
+    });
     expect(Object.keys(await site.dump(root)).sort()).toEqual(['.', 'cfg', 'n00004']);
     expect((await site.run(['undo', root, '--at', at])).code).toBe(0);
     expect(await site.dump(root)).toMatchObject(before);
@@ -110,7 +114,22 @@ describe('a loop over the children of a znode that stays', () => {
       await Promise.all(paths.map((path) => site.client.delete(path)));
     }
     await site.client.delete(`${root}/s/cfg`);
-    expect(await undoLast(site, root)).toMatchObject({ code: 0, stderr: containing('recurring cleanup') });
+    expect(await undoLast(site, root)).toMatchObject({
+      code: 0,
+      complete: true,
+      stderr: containing('recurring cleanup'),
+    });
+    expect(await site.dump(root)).toEqual(before);
+  });
+
+  test('goes back to the checkpoint of a script before its last step, with exit code 0', async () => {
+    await using cleanup = new Cleanup();
+    const site = await startSite(cleanup);
+    const root = await site.tree({ ...numbered(5), cfg: 'mine', kept: 'mine' });
+    await Promise.all(Object.keys(numbered(5)).map((name) => site.client.delete(`${root}/${name}`)));
+    const [before, at] = [await site.dump(root), await now(site)];
+    await site.client.delete(`${root}/cfg`);
+    expect(await site.run(['undo', root, '--at', at])).toMatchObject({ code: 0, stderr: containing('takes back all') });
     expect(await site.dump(root)).toEqual(before);
   });
 });

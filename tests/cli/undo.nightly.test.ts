@@ -62,6 +62,30 @@ test('undo restores 100,000 znodes from the change history, and later from a bac
 
 /** The pseudo-terminal comes from util-linux's `script`; that of BSD has no `--version`. */
 describe.skipIf(spawnSync('script', ['--version']).status !== 0)('on a terminal', () => {
+  function startOnTerminal(words: string) {
+    const { PATH, CLI_PROGRAM_UNDER_TEST: ZKL } = process.env;
+    const env = {
+      PATH,
+      ZKL,
+      NODE: process.execPath,
+      HOME: site.directory,
+      TERM: 'xterm',
+      ZKL_ENDPOINTS: site.endpoint,
+    };
+    const terminal = spawn('script', ['-qefc', `exec "$NODE" "$ZKL" ${words}`, '/dev/null'], { env });
+    cleanup.add(() => terminal.kill('SIGKILL'));
+    const closed = once(terminal, 'close');
+    let screen = '';
+    terminal.stdout.setEncoding('utf8').on('data', (text: string) => (screen += text));
+    return {
+      type: async (shown: RegExp, text: string): Promise<void> => {
+        await until(`the terminal shows ${shown}`, () => shown.test(screen));
+        terminal.stdin.write(text);
+      },
+      exited: async () => ({ code: (await closed)[0] as number | null, screen }),
+    };
+  }
+
   test.for([
     ['once', 'y\n', 'good'],
     ['once', '\n', 'oops'],
@@ -73,31 +97,22 @@ describe.skipIf(spawnSync('script', ['--version']).status !== 0)('on a terminal'
   ] as const)('%s, the answer %j leaves the value %s', async ([where, keys, value]) => {
     const root = await site.tree({ '.': 'good' });
     await site.client.set(root, 'oops');
-    const { PATH, CLI_PROGRAM_UNDER_TEST: ZKL } = process.env;
-    const env = {
-      PATH,
-      ZKL,
-      NODE: process.execPath,
-      HOME: site.directory,
-      TERM: 'xterm',
-      ZKL_ENDPOINTS: site.endpoint,
-    };
-    const line = `exec "$NODE" "$ZKL" ${where === 'once' ? `undo ${root}` : ''}`;
-    const terminal = spawn('script', ['-qefc', line, '/dev/null'], { env });
-    cleanup.add(() => terminal.kill('SIGKILL'));
-    const closed = once(terminal, 'close');
-    let screen = '';
-    terminal.stdout.setEncoding('utf8').on('data', (text: string) => (screen += text));
-    const type = async (shown: RegExp, text: string): Promise<void> => {
-      await until(`the terminal shows ${shown}`, () => shown.test(screen));
-      terminal.stdin.write(text);
-    };
+    const { type, exited } = startOnTerminal(where === 'once' ? `undo ${root}` : '');
     // What is typed before the question must not answer it.
     if (where === 'shell') await type(/> /, `undo ${root}\ny\n`);
     await type(/"good"[^]*\[y\/N\]/, keys);
     if (where === 'shell') await type(/(undoes this|CANCELLED)[^]*> /, 'exit\n');
-    const [code] = (await closed) as [number | null];
+    const { code, screen } = await exited();
     expect(code === 0, screen).toBe(where === 'shell' || value === 'good');
     expect((await site.client.get(root)).text()).toBe(value);
+  });
+
+  test('taking back only the last deletion of a loop ends with exit code 4', async () => {
+    const root = await site.tree({ a: '1', b: '2', c: '3', kept: '4' });
+    await Promise.all(['a', 'b', 'c'].map((name) => site.client.delete(`${root}/${name}`)));
+    const { type, exited } = startOnTerminal(`undo ${root}`);
+    await type(/takes back all[^]*\[y\/N\]/, 'y\n');
+    expect((await exited()).code).toBe(4);
+    expect(Object.keys(await site.dump(root)).sort()).toEqual(['.', 'c', 'kept']);
   });
 });

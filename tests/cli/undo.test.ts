@@ -16,12 +16,6 @@ beforeAll(async () => void (site = await startSite(cleanup, { zookeeper: { enabl
 afterAll(() => cleanup[Symbol.asyncDispose]());
 
 const now = async (at = site) => `0x${(await at.client.get('/')).zxid.toString(16)}`;
-/** A time after all earlier writes, and before all later ones. */
-async function timeBetweenWrites() {
-  const time = Date.now() + 1;
-  await until('the clock has advanced', () => Date.now() > time);
-  return new Date(time).toISOString();
-}
 const text = async (path: string) => (await site.client.get(path)).text();
 /** The words of the first printed command with this name. */
 const printed = (output: string, name = 'undo') =>
@@ -87,11 +81,8 @@ describe('the data of an application', () => {
         async (writes, pick) => {
           const root = await site.tree({});
           const states: { at: string; tree: object }[] = [];
-          const kinds = writes.map(([, data]) => data);
-          for (const [index, [names, data]] of writes.entries()) {
-            // A zxid between two deletions may divide one mistake, so it can give exit code 4.
-            const isBetweenDeletions = kinds.slice(0, index).includes('delete') && kinds.includes('delete', index);
-            states.push({ at: await (isBetweenDeletions ? timeBetweenWrites() : now()), tree: await site.dump(root) });
+          for (const [names, data] of writes) {
+            states.push({ at: await now(), tree: await site.dump(root) });
             const target = [root, ...names].join('/');
             if (data !== 'delete') await site.client.put(target, data);
             else if (await site.client.exists(target)) await site.client.deleteRecursive(target);
@@ -111,9 +102,10 @@ describe('the data of an application', () => {
   test('goes back to a time between two deletions', async () => {
     const root = await site.tree(CONFIG);
     await site.client.delete(`${root}/flags`);
-    const time = await timeBetweenWrites();
+    const time = Date.now() + 1;
+    await until('the clock has advanced', () => Date.now() > time);
     await site.client.deleteRecursive(root);
-    expect((await site.run(['undo', root, '--at', time])).code).toBe(0);
+    expect((await site.run(['undo', root, '--at', new Date(time).toISOString()])).code).toBe(0);
     expect(await site.dump(root)).toEqual({ '.': 'root', db: null, 'db/host': 'old' });
   });
 

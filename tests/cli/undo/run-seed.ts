@@ -45,9 +45,7 @@ async function undo(site: Site, words: readonly string[]): Promise<readonly stri
   // The servers delete empty containers at any time.
   if (stdout.includes('"CHANGED"')) return undo(site, words);
   const notRestored = lines().at(-1)!['notRestored'] as string[] | undefined;
-  // What another library's consumer deleted before `--at` looks like the start of the mistake.
-  const mayBeEarlier = /Deleted before this change[^"]*\/foreign\//.test(stdout);
-  expect(notRestored?.length ? [4] : mayBeEarlier ? [0, 4] : [0], stdout).toContain(code);
+  expect(code, stdout).toBe(notRestored?.length ? 4 : 0);
   return notRestored!;
 }
 

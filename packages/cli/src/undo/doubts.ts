@@ -36,9 +36,9 @@ export function doubtsAbout(
   const later = operations.filter((each) => lastOf(each).zxid > at);
   const isSplit = ({ zxid, parts }: Operation): boolean => parts.length > 1 && zxid <= at;
   const first = earliest(later.filter((each) => !isSplit(each)));
-  // A script passes the zxid that zkl has proposed. Any other moment is the user's own choice.
+  // A given zxid may be a script's checkpoint between two of its own steps. Reaching it is a success.
   const ifProposed = (zxid: bigint, doubt: Doubt | undefined): Doubt | undefined =>
-    at === zxid - 1n && (given === undefined || 'zxid' in given) ? doubt : doubt && { note: doubt.note };
+    given === undefined && at === zxid - 1n ? doubt : doubt && { note: doubt.note };
   const before =
     first &&
     (inside(first, at) ?? earlierDeletions(listing, operations, first, at) ?? earlierPart(operations, first, at));

@@ -263,8 +263,8 @@ describe('a loop of deletions', () => {
     const log = new Log();
     FINITE[name]!(log);
     const at = log.write('-/app/last');
-    const partial = { at, offered: [EPOCH], isIncomplete: true, items: 1 };
-    expect([log.undo(), log.undo(at), log.undo(EPOCH)]).toMatchObject([partial, partial, { isIncomplete: false }]);
+    expect(log.undo()).toMatchObject({ at, offered: [EPOCH], isIncomplete: true, items: 1 });
+    expect(log.undo(EPOCH)).toMatchObject({ offered: [], isIncomplete: false });
   });
 
   const CLEANUPS: Record<string, (log: Log) => unknown> = {
@@ -333,7 +333,11 @@ describe('a loop of deletions', () => {
     const log = new Log();
     log.each(many(30, '-/app/a'));
     const noted = { offered: [EPOCH], isIncomplete: false };
-    expect([log.undo(EPOCH + 9n), log.undo(log.zxid - 1n, 5)]).toMatchObject([noted, noted]);
+    expect([log.undo(EPOCH + 9n), log.undo(log.zxid - 1n), log.undo(log.zxid - 1n, 5)]).toMatchObject([
+      noted,
+      noted,
+      noted,
+    ]);
   });
 
   it.each([
@@ -412,8 +416,13 @@ it('a loop does not resume the cleanup of another parent', () => {
   expect(log.undo()).toMatchObject({ at, isIncomplete: false });
 });
 
-it('an earlier part gives only a note at a time that the user has chosen', () => {
-  const log = new Log();
-  log.each(['-/app/a/cfg', '-/app/b/cfg']);
-  expect(log.undo(EPOCH + 1n, 5)).toMatchObject({ offered: [EPOCH], isIncomplete: false });
-});
+it.each([undefined, 5])(
+  'an earlier part gives only a note at a moment that the user has chosen (time: %s)',
+  (timeMs) => {
+    const log = new Log();
+    log.each(['-/app/a/cfg', '-/app/b/cfg']);
+    const { notes, offered, isIncomplete } = log.undo(EPOCH + 1n, timeMs);
+    expect(notes).toContain('Some changes shortly before stay');
+    expect([offered.at(-1), isIncomplete]).toEqual([EPOCH, false]);
+  },
+);

@@ -60,6 +60,8 @@ export async function runUndo(context: Context, root: string, options: UndoOptio
   const whereToLook = `Not everything is back. --json lists these znodes, ${source} has their earlier values, and \`history <path>\` their later ones.`;
   const notes = [...(backup?.notes ?? []), ...target.notes, ...(isPartial ? [whereToLook] : []), ...doubts.notes];
   const describe = (): string[] => describeUndo(cluster!, past, recent, backup && { ...backup, from: from! });
-  const code = await writeUndo(context, { past, present, recent, target, notes, describe, options, kept, beganMs });
-  return (isPartial || doubts.isIncomplete) && dryRun !== true ? EXIT_DIFFERENT : code;
+  const isComplete = !isPartial && !doubts.isIncomplete;
+  const undo = { past, present, recent, target, notes, isComplete, describe, options, kept, beganMs };
+  const code = await writeUndo(context, undo);
+  return isComplete || dryRun === true ? code : EXIT_DIFFERENT;
 }

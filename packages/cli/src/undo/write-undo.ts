@@ -20,6 +20,8 @@ export interface Undo {
   readonly recent: RecentChanges;
   readonly target: Target;
   readonly notes: readonly string[];
+  /** False if a part of the mistake stays, or probably does. */
+  readonly isComplete: boolean;
   /** Returns the last lines before the question. */
   readonly describe: () => readonly string[];
   readonly options: TransferOptions;
@@ -46,6 +48,7 @@ export async function writeUndo(context: Context, undo: Undo): Promise<number> {
         at: hexZxid(at),
         undoAt: hexZxid(present.zxid),
         notRestored: target.notRestored,
+        complete: undo.isComplete,
       },
       destination: present,
       options,
