@@ -6,7 +6,7 @@ import { showName } from '../output/bytes.js';
 import { countOf } from '../output/stat.js';
 import { isBelow, nameOf, parentOf } from '../transfer/entry.js';
 import { PAUSE_MS_MAX, SLOW_PAUSE_MS_MAX } from './loops.js';
-import { isAlone, isFull, isLarge, isLoss, type Operation, topOf, type Write } from './operations.js';
+import { haveCommonPath, isAlone, isFull, isLarge, isLoss, type Operation, topOf, type Write } from './operations.js';
 
 export interface Doubts {
   readonly notes: readonly string[];
@@ -36,16 +36,16 @@ export function doubtsAbout(
   const later = operations.filter((each) => lastOf(each).zxid > at);
   const isSplit = ({ zxid, parts }: Operation): boolean => parts.length > 1 && zxid <= at;
   const first = earliest(later.filter((each) => !isSplit(each)));
-  // A given zxid may be a script's checkpoint between two of its own steps. Reaching it is a success.
-  const ifProposed = (zxid: bigint, doubt: Doubt | undefined): Doubt | undefined =>
+  // A given zxid may be a script's checkpoint between two of its steps, so a guess must not fail it.
+  const ifDefault = (zxid: bigint, doubt: Doubt | undefined): Doubt | undefined =>
     given === undefined && at === zxid - 1n ? doubt : doubt && { note: doubt.note };
   const before =
     first &&
     (inside(first, at) ?? earlierDeletions(listing, operations, first, at) ?? earlierPart(operations, first, at));
   const doubts = [
     given && namedItself(operations, at, given),
-    ...later.filter(isSplit).map((each) => ifProposed(each.parts.at(-1)!, restOfLoop(each))),
-    first && ifProposed(first.zxid, before),
+    ...later.filter(isSplit).map((each) => ifDefault(each.parts.at(-1)!, restOfLoop(each))),
+    first && ifDefault(first.zxid, before),
     given === undefined ? joined(operations, at) : undefined,
     first && cut(first, at),
   ].filter((doubt) => doubt !== undefined);
@@ -193,12 +193,6 @@ function isResumed(earlier: Operation, later: Operation): boolean {
   // The last transaction of an `apply` may be small.
   if (!isLarge(after) && (earlier.writes.length === 1 || after.counted.length < 2)) return false;
   return before.counted.at(-1)!.type === after.counted[0]!.type;
-}
-
-/** One command writes no znode twice, so such writes belong to different commands. */
-function haveCommonPath(one: Write, other: Write): boolean {
-  const paths = new Set(one.counted.map(({ path }) => path));
-  return other.counted.some(({ path }) => paths.has(path));
 }
 
 /**

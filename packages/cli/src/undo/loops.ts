@@ -2,7 +2,7 @@
 
 /** The longest pause between the writes of one command. */
 export const PAUSE_MS_MAX = 2_000;
-/** The same while there is other evidence that a command continues, such as after an election. */
+/** The same while there is other evidence that a command continues. */
 export const SLOW_PAUSE_MS_MAX = 60_000;
 /** A pause this many times as long as all others is not one of the same command. */
 export const PACE_FACTOR = 10;

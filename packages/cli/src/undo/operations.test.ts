@@ -177,6 +177,26 @@ describe('the transactions of an apply', () => {
     expect(log.undo()).toMatchObject({ at, isIncomplete: false });
   });
 
+  it.each([
+    { what: 'the same znodes', first: many(300, '=/app/a'), last: many(300, '=/app/a') },
+    { what: 'other znodes', first: many(300, '=/app/a'), last: many(300, '=/app/b') },
+    { what: 'two znodes of a full one', first: many(512, '=/app/a'), last: many(2, '=/app/a') },
+  ])('are apart from a write of $what that follows the next command at once', ({ first, last }) => {
+    const log = new Log();
+    log.write(...first);
+    log.write('=/app/release');
+    const at = log.write(...last);
+    expect(log.undo().at).toBe(at);
+  });
+
+  it('are apart from a write that follows the deletion of what they created', () => {
+    const log = new Log();
+    log.write(...many(1_024, '+/app/a'));
+    log.write('-/app/a1');
+    const at = log.write('=/app/flag');
+    expect(log.undo().at).toBe(at);
+  });
+
   it('are apart from a write that follows the next command', () => {
     const log = new Log();
     log.write(...many(512, '=/app/a'));

@@ -117,7 +117,7 @@ export function operationsOf(
       deletedBy.delete(path);
       deletedAloneBy.delete(path);
     }
-    let group = emptiedFor(write, deletedAloneBy) ?? (isLarge(write) ? continuation(write, groups) : undefined);
+    let group = emptiedFor(write, deletedAloneBy) ?? (isLarge(write) ? continuation(write, groups, oldest) : undefined);
     if (group === undefined && write.counted.length === 0) continue;
     if (group === undefined) groups.push((group = new Group()));
     group.add(write);
@@ -149,16 +149,25 @@ function emptiedFor(write: Write, deletedAloneBy: ReadonlyMap<string, Group>): G
 }
 
 /**
- * The operation that continues a large write. Writes of other clients may come between. After a
- * longer pause, a stalled `apply` looks like a correct one that a mistake has followed.
+ * The operation that continues a large write: the next one, or after a full transaction also one
+ * that follows the writes of other clients. After a longer pause, a stalled `apply` looks like a
+ * correct one that a mistake has followed.
  */
-function continuation(write: Write, groups: readonly Group[]): Group | undefined {
+function continuation(write: Write, groups: readonly Group[], next: Group | undefined): Group | undefined {
   const later = groups
     .slice(-BETWEEN_MAX)
     .filter((group) => group.accepts(write, PAUSE_MS_MAX))
     .sort((a, b) => Number(a.first.zxid - b.first.zxid));
-  const continues = isFull(write) ? ({ counted }: Write): boolean => counted.length > 1 : isLarge;
-  return later.find(({ first }) => continues(first)) ?? later[0];
+  const adjacent = later.find((group) => group === next);
+  if (!isFull(write) && bytesOf(write) < LARGE_BYTES) return adjacent;
+  const mayBeRest = (first: Write): boolean => (isFull(write) ? first.counted.length > 1 : isLarge(first));
+  return later.find(({ first }) => mayBeRest(first) && !haveCommonPath(write, first)) ?? adjacent;
+}
+
+/** One command writes no znode twice, so such writes belong to different commands. */
+export function haveCommonPath(one: Write, other: Write): boolean {
+  const paths = new Set(one.counted.map(({ path }) => path));
+  return other.counted.some(({ path }) => paths.has(path));
 }
 
 /** Whether a write has as many operations as `apply` puts into one transaction. */
@@ -177,9 +186,12 @@ export function isAlone({ changes }: Write): boolean {
   return changes.length === 1 && changes[0]!.type === 'deleted';
 }
 
-export function isLarge({ counted }: Write): boolean {
-  const bytes = counted.reduce((sum, each) => sum + each.dataLength + (each.previousData?.length ?? 0), 0);
-  return counted.length >= LARGE_CHANGES || bytes >= LARGE_BYTES;
+export function isLarge(write: Write): boolean {
+  return write.counted.length >= LARGE_CHANGES || bytesOf(write) >= LARGE_BYTES;
+}
+
+function bytesOf({ counted }: Write): number {
+  return counted.reduce((sum, each) => sum + each.dataLength + (each.previousData?.length ?? 0), 0);
 }
 
 /** Whether a change is a deletion, other than an expiry, an acknowledgement or a cleanup. */
