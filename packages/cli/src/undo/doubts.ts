@@ -36,7 +36,7 @@ export function doubtsAbout(
   const later = operations.filter((each) => lastOf(each).zxid > at);
   const isSplit = ({ zxid, parts }: Operation): boolean => parts.length > 1 && zxid <= at;
   const first = earliest(later.filter((each) => !isSplit(each)));
-  // A given zxid may be a script's checkpoint between two of its steps, so a guess must not fail it.
+  // A given zxid may be a script's checkpoint between two steps, so a guess must not fail it.
   const ifDefault = (zxid: bigint, doubt: Doubt | undefined): Doubt | undefined =>
     given === undefined && at === zxid - 1n ? doubt : doubt && { note: doubt.note };
   const before =
