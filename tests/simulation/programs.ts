@@ -10,6 +10,7 @@ import { expectFault, NAMES, survive, type Scenarios } from './support.js';
 interface Line {
   readonly name: string;
   readonly text: string;
+  readonly atMs: number;
 }
 
 interface Options {
@@ -37,7 +38,10 @@ function scenarioOf(file: string | URL, scenario: (sim: Simulation, start: Start
   const start: Start = (sim, { isService = false, fetch } = {}) => {
     const lines: Line[] = [];
     for (const name of NAMES) {
-      const print = (text: string): void => (lines.push({ name, text }), sim.log(`${name} prints: ${text}`));
+      const print = (text: string): void => (
+        lines.push({ name, text, atMs: sim.nowMs }),
+        sim.log(`${name} prints: ${text}`)
+      );
       sim.process(
         name,
         async (p) => {
@@ -80,6 +84,16 @@ function assertOrdered(lines: readonly Line[], pattern: RegExp): void {
     tokens,
     tokens.toSorted((a, b) => a - b),
   );
+}
+
+/** Omits each line of a loop that a pause has delayed. No lock can stop that step of a process. */
+function withoutOverdue(lines: readonly Line[], intervalMs: number): Line[] {
+  const lastAtMs = new Map<string, number>();
+  return lines.filter(({ text, atMs }) => {
+    const gapMs = atMs - (lastAtMs.get(text) ?? atMs);
+    lastAtMs.set(text, atMs);
+    return gapMs < 2 * intervalMs;
+  });
 }
 
 /** What is printed in the next two seconds, without repetitions. */
@@ -136,8 +150,9 @@ export const PROGRAMS: Scenarios = {
   ...page('partitions', 'worker.mjs', async (sim, start) => {
     const lines = start(sim, { isService: true });
     await survive(sim, () => lines.length);
+    const timely = withoutOverdue(lines, 1_000);
     for (let partition = 0; partition < 16; partition++)
-      assertOrdered(lines, new RegExp(`partition ${partition} with token (\\d+)`));
+      assertOrdered(timely, new RegExp(`partition ${partition} with token (\\d+)`));
     assert.equal((await nextLines(sim, lines)).length, 16);
   }),
   ...page('recipes', 'new Queue', async (sim, start) => {
