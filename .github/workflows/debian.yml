@@ -20,7 +20,7 @@ jobs:
   test:
     runs-on: ubuntu-latest
     # A release runs the ci and nightly tiers in one job.
-    timeout-minutes: 120
+    timeout-minutes: 240
     container:
       image: buildpack-deps:bookworm
       # Tests create namespaces, and need a process 1 that reaps orphans.
@@ -40,7 +40,7 @@ jobs:
           node-version: ${{ inputs.node }}
       - name: Own the files, as git and user namespaces require
         run: chown -R root:root . "$HOME"
-      # With it, .ci/install-programs installs Helm and kubectl.
+      # With it, .ci/install-programs installs Helm, kubectl, Bun and PowerShell.
       - uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
