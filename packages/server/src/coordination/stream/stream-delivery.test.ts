@@ -92,6 +92,21 @@ it('sends pongs, and the replies of streams without events, while events wait', 
   reader.stream.end();
 });
 
+it('reports how long the first stream in the queue has waited', async () => {
+  await start();
+  const { delivery } = server.coordination.streams;
+  const waitsMs = [delivery.oldestWaitMs];
+  for (const path of ['/a', '/b']) {
+    server.create(path);
+    await vi.advanceTimersByTimeAsync(100);
+  }
+  for (let turn = 0; turn < 4; turn++) {
+    waitsMs.push(delivery.oldestWaitMs);
+    await nextTurn();
+  }
+  expect(waitsMs).toEqual([0, 200, 200, 100, 0]);
+});
+
 it('resets no waiting watch when the change history drops its changes', async () => {
   await start({}, '/a');
   server.create('/a');

@@ -43,8 +43,8 @@ const SEND_BYTES = 8 * 1024;
  */
 export class DeliveryQueue {
   readonly limits: DeliveryLimits;
-  /** Each task, with the value of `#encoded` when it began to wait. */
-  readonly #waiting = new Map<() => void, Encoded>();
+  /** Each task, with the time and the value of `#encoded` when it began to wait. */
+  readonly #waiting = new Map<() => void, { readonly sinceMs: number; readonly encoded: Encoded }>();
   #encoded: Encoded = { bytes: 0, liveBytes: 0 };
   #backlogStart = this.#encoded;
   #usedBytes = 0;
@@ -77,6 +77,12 @@ export class DeliveryQueue {
     return this.#waiting.size > 0 && liveBytes > this.limits.backlogBytesPause;
   }
 
+  /** How long the first client in the queue has waited, or 0 if none waits. */
+  get oldestWaitMs(): number {
+    const [first] = this.#waiting.values();
+    return first === undefined ? 0 : performance.now() - first.sinceMs;
+  }
+
   /** Whether a client that waits with this many bytes of events may be given more. */
   hasSpace(waitingBytes: number): boolean {
     return waitingBytes < this.limits.waitingBytesMax && this.#backlogBytes < this.limits.backlogBytesMax;
@@ -102,7 +108,7 @@ export class DeliveryQueue {
   /** Runs `task` in a later turn, after all tasks that wait now. It must call `onSent` itself. */
   wait(task: () => void): void {
     if (this.#waiting.size === 0) this.#backlogStart = this.#encoded;
-    if (!this.#waiting.has(task)) this.#waiting.set(task, this.#encoded);
+    if (!this.#waiting.has(task)) this.#waiting.set(task, { sinceMs: performance.now(), encoded: this.#encoded });
     this.#scheduleTurn();
   }
 
@@ -116,7 +122,7 @@ export class DeliveryQueue {
     this.#isTurnDue = false;
     this.#usedBytes = 0;
     this.#overtakingBytes = 0;
-    for (const [task, encoded] of this.#waiting) {
+    for (const [task, { encoded }] of this.#waiting) {
       this.#backlogStart = encoded;
       if (this.#usedBytes >= this.limits.turnBytes) return;
       this.#waiting.delete(task);
