@@ -8,15 +8,15 @@ import type { Candidate, Worker } from './trial.js';
 
 interface Measurement {
   readonly version: string;
-  /** Each test names the saved list of mutants to which its numbers refer. */
-  readonly tests: readonly (PassedTest & { readonly list: string })[];
+  /** The mutants that had a switch. The numbers in `tests` are indexes of this list. */
+  readonly ids: readonly string[];
+  readonly tests: readonly PassedTest[];
 }
 
-const TIMEOUT_MS = 60_000;
-const measurementOf = (file: string) => load(`coverage/${file}`) as Measurement | undefined;
+const TIMEOUT_MS = 15_000;
 
 /** Changes with a test file, and in `tests/` with the tables that it imports from its directory. */
-function versionOf(file: string): string {
+export function versionOf(file: string): string {
   const texts = new Map([[file, readFileSync(file, 'utf8')]]);
   for (const [path, text] of file.startsWith('tests/') ? texts : []) {
     for (const [, name] of text.matchAll(/from '\.\/(.+)\.js'/g)) {
@@ -28,63 +28,44 @@ function versionOf(file: string): string {
 }
 
 export class Coverage {
-  readonly #list: string;
-  readonly #selected: readonly Mutant[];
-  readonly #lists = new Map<string, { mutants: Mutant[]; changed: Set<string>; lacksDirectory: boolean }>();
+  readonly #worker: Worker;
+  readonly #ids: readonly string[];
+  /** For each test file, the tests that reach each mutant, by its id. */
+  readonly #files = new Map<string, Map<string, Candidate[]>>();
 
-  constructor(all: readonly Mutant[], selected: readonly Mutant[]) {
-    this.#list = `lists/${hashOf(all)}`;
-    this.#selected = selected;
-    save(this.#list, all);
+  /** @param all - The mutants that have a switch in the worker, in the order of their numbers. */
+  constructor(worker: Worker, all: readonly Mutant[]) {
+    this.#worker = worker;
+    this.#ids = all.map(({ id }) => id);
   }
 
-  /** Whether the file was edited, or may reach selected mutants that its measurement lacks. */
-  isStale(file: string): boolean {
-    const saved = measurementOf(file);
-    if (saved?.version !== versionOf(file)) return true;
-    return saved.tests.some((test) => {
-      const { mutants, changed, lacksDirectory } = this.#load(test.list);
-      return lacksDirectory || test.mutants.some((index) => changed.has(mutants[index]!.path));
-    });
+  /** The tests of a file that reach a mutant. Runs the file, unless that is known already. */
+  async reaching({ id }: Mutant, file: string): Promise<Candidate[]> {
+    if (!this.#files.has(file)) {
+      const saved = load(`reached/${file}`) as Measurement | undefined;
+      if (saved?.version === versionOf(file)) this.#keep(file, saved);
+    }
+    if (this.#files.get(file)?.has(id) !== true) this.#keep(file, await this.#measure(file));
+    return this.#files.get(file)!.get(id)!;
   }
 
-  /** Runs a file without a mutant. With a pattern, the other tests keep their saved coverage. */
-  async measure(worker: Worker, file: string, pattern?: string): Promise<void> {
-    const { passed, failure } = await worker.run({ file, pattern }, TIMEOUT_MS);
-    console.error(`${file}: ${passed.length} tests`);
+  async #measure(file: string): Promise<Measurement> {
+    const { passed, failure } = await this.#worker.run({ file }, TIMEOUT_MS);
     if (failure !== undefined) {
-      console.error(`  Left out, because it fails without a mutant: ${failure.test ?? 'the file'}`);
-      await worker.reset();
+      console.error(`Left out, because it fails without a mutant: ${file} > ${failure.test ?? 'all tests'}`);
+      await this.#worker.reset();
     }
-    const { version = '', tests = [] } =
-      pattern === undefined ? { version: versionOf(file) } : { ...measurementOf(file) };
-    const kept = tests.filter(({ name }) => !new RegExp(pattern!).test(name));
-    save(`coverage/${file}`, { version, tests: [...kept, ...passed.map((test) => ({ ...test, list: this.#list }))] });
+    const measurement = { version: versionOf(file), ids: this.#ids, tests: passed };
+    // The cause may be in a source, so a file that fails is measured again in the next run.
+    return failure === undefined ? save(`reached/${file}`, measurement) : measurement;
   }
 
-  /** The tests of these files that reach each selected mutant, by its id. */
-  reaching(files: readonly string[]): Map<string, Candidate[]> {
-    const reaching = new Map(this.#selected.map(({ id }) => [id, [] as Candidate[]]));
-    for (const file of files) {
-      for (const { name, durationMs, list, mutants } of measurementOf(file)?.tests ?? []) {
-        const test = { file, name, durationMs, key: hashOf([file, name]) };
-        const known = this.#load(list).mutants;
-        for (const index of mutants) reaching.get(known[index]!.id)?.push(test);
-      }
+  #keep(file: string, { version, ids, tests }: Measurement): void {
+    const reaching = new Map(ids.map((id) => [id, [] as Candidate[]]));
+    for (const { name, durationMs, mutants } of tests) {
+      const test = { file, name, durationMs, key: hashOf([file, version, name]) };
+      for (const index of mutants) reaching.get(ids[index]!)!.push(test);
     }
-    return reaching;
-  }
-
-  #load(list: string) {
-    if (!this.#lists.has(list)) {
-      const mutants = load(list) as Mutant[];
-      const known = new Set(mutants.flatMap(({ id, path }) => [id, path, posix.dirname(path)]));
-      const changed = new Set(this.#selected.filter(({ id }) => !known.has(id)).map(({ path }) => path));
-      // A new source is taken for a change to the others in its directory.
-      const grown = [...changed].filter((path) => !known.has(path)).map((path) => posix.dirname(path));
-      for (const { path } of mutants) if (grown.includes(posix.dirname(path))) changed.add(path);
-      this.#lists.set(list, { mutants, changed, lacksDirectory: grown.some((path) => !known.has(path)) });
-    }
-    return this.#lists.get(list)!;
+    this.#files.set(file, reaching);
   }
 }

@@ -4,8 +4,6 @@ export interface Job {
   readonly file: string;
   /** The names of the tests to run, until one fails. By default all tests run to the end. */
   readonly tests?: readonly string[];
-  /** Without `tests`, a regular expression for the names of the tests to run. */
-  readonly pattern?: string | undefined;
   readonly mutant?: number;
   /** Leaves the mutant off, to check that the tests pass without it. */
   readonly isControl?: boolean;

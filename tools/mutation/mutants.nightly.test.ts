@@ -1,6 +1,6 @@
 import { runInNewContext } from 'node:vm';
 import { describe, expect, test } from 'vitest';
-import { mutate, sample } from './mutants.js';
+import { mutate } from './mutants.js';
 
 const SOURCE = `(a, b) => {
   let result = 'none';
@@ -21,7 +21,7 @@ async function run(a: number, b: number, change?: string): Promise<{ result: unk
   return { result: runInNewContext(code, { a, b, isMutantOn, assert() {} }), reached };
 }
 
-describe.skipIf(parseInt(process.versions.node, 10) < 22)("Stryker's mutants", { tags: 'optional' }, () => {
+describe("Stryker's mutants", { tags: 'optional' }, () => {
   test.each([
     ['a + 1 < b && b !== 9  ->  true', 5, 1, 'not less', 'less'],
     ['a + 1 < b && b !== 9  ->  false', 1, 5, 'less', 'not less'],
@@ -41,11 +41,9 @@ describe.skipIf(parseInt(process.versions.node, 10) < 22)("Stryker's mutants", {
     expect((await mutantsOf(SOURCE)).filter(({ line, change }) => line === 3 || change.startsWith("'"))).toEqual([]);
   });
 
-  test('the seed decides the sample, also after lines have moved', async () => {
-    const draw = async (source: string, seed: number) =>
-      sample(await mutantsOf(`${source};\n`.repeat(5)), seed, 3).map(({ id }) => id);
-    expect(await draw(`\n${SOURCE}`, 1)).toEqual(await draw(SOURCE, 1));
-    expect(await draw(SOURCE, 2)).not.toEqual(await draw(SOURCE, 1));
+  test('a mutant keeps its id when lines move', async () => {
+    const idsOf = async (source: string) => (await mutantsOf(source)).map(({ id }) => id);
+    expect(await idsOf(`\n${SOURCE}`)).toEqual(await idsOf(SOURCE));
   });
 
   test('the operands of && and || keep their values while their mutants are off', async () => {

@@ -1,4 +1,4 @@
-/** Gets the mutants of source files from Stryker, names them, and draws samples. */
+/** Gets the mutants of source files from Stryker, and names them. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { installOnDemand } from '../install-on-demand.js';
@@ -17,6 +17,7 @@ export interface Mutant {
   readonly id: string;
   readonly path: string;
   readonly line: number;
+  readonly lastLine: number;
   /** The original code and what it becomes, in one line. */
   readonly change: string;
 }
@@ -42,14 +43,7 @@ export async function mutate(path: string, source: string, first = 0): Promise<{
     let id = hashOf([path, lines[start.line]!.trim(), change]);
     while (ids.has(id)) id = hashOf(id);
     ids.add(id);
-    return { id, path, line: start.line + 1, change };
+    return { id, path, line: start.line + 1, lastLine: end.line + 1, change };
   });
   return { code: found.code.replace(/(?<=isMutantOn\()\d+/g, (index) => String(first + Number(index))), mutants };
-}
-
-/** A uniform sample, in the given order. A larger count only adds to it. */
-export function sample(mutants: readonly Mutant[], seed: number, count: number): Mutant[] {
-  const keys = mutants.map(({ id }) => hashOf([seed, id]));
-  const drawn = new Set(keys.toSorted().slice(0, count));
-  return mutants.filter((_, index) => drawn.has(keys[index]!));
 }

@@ -1,31 +1,32 @@
 /** Prints the results of a run. */
 import type { Mutant } from './mutants.js';
-import { isWithin } from './scope.js';
-import type { Candidate, Verdict } from './trial.js';
+import { isBelow } from './scope.js';
 
-const STATUSES = ['killed', 'SURVIVED', 'OVER BUDGET', 'NOT REACHED', 'not tried'] as const;
-export type Status = (typeof STATUSES)[number];
-
-/** Prints one line with tabs between its fields, and returns the status in it. */
-export function printResult(mutant: Mutant, { killedBy, tried }: Verdict, tests: readonly Candidate[]): Status {
-  const print = (status: Status, detail = ''): Status => {
-    console.log([status, mutant.id, `${mutant.path}:${mutant.line}`, mutant.change, detail].join('\t'));
-    return status;
-  };
-  if (killedBy) return print('killed', `${killedBy.file} > ${killedBy.test}${killedBy.isTimeout ? '\thangs' : ''}`);
-  if (tests.length === 0) return print('NOT REACHED');
-  const ran = tests.filter(({ key }) => tried.includes(key)).length;
-  if (ran === tests.length) return print('SURVIVED', `${ran} tests`);
-  return print(ran === 0 ? 'not tried' : 'OVER BUDGET', `${ran} of ${tests.length} tests`);
+export interface Result {
+  isKilled: boolean;
+  /** The number of tests that reach the mutant. */
+  reaching: number;
+  /** How many of those ran with it. The others did not fit the budget. */
+  tried: number;
 }
 
-export function printSummary(paths: readonly string[], results: ReadonlyMap<Mutant, Status>): void {
-  const row = (path: string): Record<string, number> => {
-    const own = [...results].filter(([mutant]) => isWithin(mutant, path));
-    const counts = STATUSES.map(
-      (name) => [name.toLowerCase(), own.filter(([, status]) => status === name).length] as const,
-    );
-    return { mutants: own.length, ...Object.fromEntries(counts) };
-  };
-  console.table({ ...Object.fromEntries(paths.map((path) => [path, row(path)])), all: row('packages') });
+/** Lists the survivors by file, and then counts the mutants of each path. */
+export function formatReport(results: ReadonlyMap<Mutant, Result>, paths: readonly string[]): string {
+  const survivors = [...results].filter(([, { isKilled }]) => !isKilled).sort(([a], [b]) => a.line - b.line);
+  const lines = [...new Set(survivors.map(([{ path }]) => path))].sort().flatMap((file) => [
+    file,
+    ...survivors
+      .filter(([{ path }]) => path === file)
+      .map(([{ line, change }, { reaching, tried }]) => {
+        const tests = reaching === 0 ? 'not reached' : `passes ${tried} of ${reaching} tests`;
+        return `${String(line).padStart(6)}  ${change}  (${tests})`;
+      }),
+    '',
+  ]);
+  for (const path of paths) {
+    const count = (entries: Iterable<[Mutant, Result]>): number =>
+      [...entries].filter(([mutant]) => isBelow(mutant.path, path)).length;
+    lines.push(`${path}: ${count(survivors)} of ${count(results)} mutants survived.`);
+  }
+  return lines.join('\n');
 }

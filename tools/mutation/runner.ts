@@ -3,6 +3,7 @@
  * start a process for each run, and loading the server takes far longer than most tests do.
  */
 import { EventEmitter, on } from 'node:events';
+import { readFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -71,9 +72,11 @@ export default class MutationRunner extends TestRunner {
     this.#step++;
     this.#reads = 0;
     this.#running.clear();
-    const pattern = job.tests ? `^ ?(?:${job.tests.map(escapeRegExp).join('|')})$` : job.pattern;
-    const filter = pattern !== undefined && { testNamePattern: new RegExp(pattern) };
-    const files: File[] = await startTests([{ filepath: join(this.config.root, job.file), ...filter }], this);
+    const filepath = join(this.config.root, job.file);
+    // Vitest's main process would read these.
+    const fileTags = readFileSync(filepath, 'utf8').match(/(?<=^\/\/ @module-tag )\S+/gm) ?? [];
+    const filter = job.tests && { testNamePattern: new RegExp(`^ ?(?:${job.tests.map(escapeRegExp).join('|')})$`) };
+    const files: File[] = await startTests([{ filepath, fileTags, ...filter }], this);
     this.#mutant = undefined;
     if (files[0]?.result?.state === 'fail') this.#fail();
     this.#report({ kind: 'done' });

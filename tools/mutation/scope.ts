@@ -1,56 +1,53 @@
-/** Selects the sources to mutate. */
-import { findFiles } from '../testing/tiers.js';
+/** Selects the lines to mutate. */
+import { execFileSync } from 'node:child_process';
+import { posix } from 'node:path';
 import type { Mutant } from './mutants.js';
 
-/**
- * Code outside the consensus core where a bug loses data or events, makes a read stale, gives a
- * lock two holders, grants access, or reports a failed program as successful.
- */
-export const DEFAULT_PATHS = [
-  'packages/client-sdk/src/recipes',
-  'packages/client-sdk/src/engine/work',
-  'packages/client-sdk/src/engine/handover.ts',
-  'packages/client-sdk/src/client/session',
-  'packages/log-store/src',
-  'packages/client-sdk/src/engine/stream/operation-pipeline.ts',
-  'packages/client-sdk/src/engine/stream/pending-writes.ts',
-  'packages/client-sdk/src/engine/stream/write-identity.ts',
-  'packages/state-machine/src/exactly-once',
-  'packages/state-machine/src/rules/transaction-applier.ts',
-  'packages/state-machine/src/store/undo-log.ts',
-  'packages/server/src/security/auth',
-  'packages/client-sdk/src/backup',
-  'packages/server/src/backup',
-  'packages/server/src/restore-server.ts',
-  'packages/server/src/coordination',
-  'packages/state-machine/src/snapshot',
-  'packages/state-machine/src/history',
-  'packages/consensus/src/node',
-  'packages/cli/src/child-process/user-command.ts',
-  'packages/cli/src/commands/locks/held-command.ts',
-  'packages/cli/src/commands/locks/lock-command.ts',
-  'packages/cli/src/commands/locks/elect-command.ts',
-  'packages/cli/src/commands/schedules/schedule-command.ts',
-  'packages/cli/src/commands/znodes/watch-runs.ts',
-  'packages/cli/src/undo',
-];
+/** The first and the last line, counted from 1. */
+export type Lines = readonly [number, number];
+export const ALL_LINES: Lines = [1, Infinity];
 
+const SOURCE = /^packages\/[^/]+\/src\/(?!testing\/|gen\/).*(?<!\.test|\.bench|\.d)\.ts$/;
 /** These select the processes to kill, so a mutant could kill every process of the user. */
 const NEVER_MUTATED = /^packages\/cli\/src\/(?:child-process\/(?!user-command)|cluster\/process-)/;
 
-const SOURCES = findFiles(/^packages\/[^/]+\/src\/(?!testing\/|gen\/).*(?<!\.test|\.bench|\.d)\.ts$/).filter(
-  (file) => !NEVER_MUTATED.test(file),
-);
+export const isMutable = (file: string): boolean => SOURCE.test(file) && !NEVER_MUTATED.test(file);
 
-/** @param path - A file or directory. Lines after a colon are ignored. */
-export const isBelow = (file: string, path: string): boolean =>
-  `${file}/`.startsWith(path.replace(/\/?(?::.*)?$/, '/'));
+/** @param path - A file or a directory. */
+export const isBelow = (file: string, path: string): boolean => `${file}/`.startsWith(posix.join(path, '/'));
 
-export const findSources = (paths: readonly string[]): string[] =>
-  SOURCES.filter((file) => paths.some((path) => isBelow(file, path)));
+export const overlaps = ({ line, lastLine }: Pick<Mutant, 'line' | 'lastLine'>, [first, last]: Lines): boolean =>
+  line <= last && lastLine >= first;
 
-/** @param path - A directory, a file, or lines as in `file.ts:10` and `file.ts:10-20`. */
-export function isWithin(mutant: Mutant, path: string): boolean {
-  const [first = 0, last = first] = path.split(':')[1]?.split('-').map(Number) ?? [0, Infinity];
-  return mutant.line >= first && mutant.line <= last && isBelow(mutant.path, path);
+/**
+ * The lines of each TypeScript file that the working tree has added or edited since a commit. For
+ * a branch that has moved on, the comparison starts at the common ancestor.
+ */
+export function changedLines(since: string, cwd = '.'): Map<string, Lines[]> {
+  const git = (...args: string[]): string =>
+    execFileSync('git', ['-c', 'core.quotePath=false', ...args], {
+      cwd,
+      encoding: 'utf8',
+      stdio: 'pipe',
+      maxBuffer: Infinity,
+    });
+  let base: string;
+  try {
+    base = git('merge-base', '--end-of-options', since, 'HEAD').trim();
+  } catch (cause) {
+    throw new Error(`Git knows no commit "${since}" that shares history with HEAD. Try --since main.`, { cause });
+  }
+  const format = ['--unified=0', '--inter-hunk-context=0', '--no-prefix', '--no-color', '--no-ext-diff'];
+  const changed = new Map<string, Lines[]>();
+  for (const diff of git('diff', ...format, '--find-renames', base, '--', '*.ts').split(/^diff --git /m)) {
+    const file = /^\+\+\+ ([^\t\n]+\.ts)\t?$/m.exec(diff)?.[1];
+    const lines = [...diff.matchAll(/^@@ \S+ \+(\d+)(?:,(\d+))? @@/gm)].flatMap(([, first, count = '1']): Lines[] =>
+      count === '0' ? [] : [[Number(first), Number(first) + Number(count) - 1]],
+    );
+    if (file !== undefined) changed.set(file, lines);
+  }
+  for (const file of git('ls-files', '-z', '--others', '--exclude-standard', '*.ts').split('\0')) {
+    if (file !== '') changed.set(file, [ALL_LINES]);
+  }
+  return changed;
 }

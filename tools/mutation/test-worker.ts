@@ -52,7 +52,12 @@ export class TestWorker {
     const listener = createServer({ noDelay: true }).listen(0, '127.0.0.1');
     await once(listener, 'listening');
     const resolve = { conditions: ['@zkl/source'] };
-    const skipped = ['planted-bug', ...PLATFORM_TAGS.filter(({ skip }) => skip).map(({ name }) => name)];
+    const skipped = [
+      'slow',
+      'variant',
+      'planted-bug',
+      ...PLATFORM_TAGS.filter(({ skip }) => skip).map(({ name }) => name),
+    ];
     const test = {
       runner: RUNNER,
       env: { MUTATION_PORT: String((listener.address() as AddressInfo).port) },
@@ -62,7 +67,7 @@ export class TestWorker {
       setupFiles: ['tools/testing/clock.ts'],
       strictTags: false,
       tags: skipped.map((name) => ({ name, skip: true })),
-      provide: { isShortRun: false, isFullSample: false },
+      provide: { isShortRun: true, isFullSample: false },
       unstubEnvs: true,
       testTimeout: 0,
       hookTimeout: 0,
