@@ -40,10 +40,12 @@ function packagesIn(text) {
 /** @param {string} root - A directory of `tests`. @param {readonly string[]} files */
 function suite(root, files) {
   const code = files.filter((file) => file.startsWith(`${root}/`) && /\.m?[jt]s$/.test(file));
-  const tested = reachedFrom(code.filter((file) => !file.endsWith('.nightly.test.ts')));
+  const tested = reachedFrom(code.filter((file) => !/\.(?:nightly|release)\.test\.ts$/.test(file)));
   const packages = new Set(['@zkl/testing', ...[...tested.values()].flatMap(packagesIn)]);
   const tools = [...reachedFrom(code).keys()].filter((file) => file.startsWith('tools/'));
-  const hasTests = files.some((file) => file.startsWith(`${root}/`) && /(?<!\.nightly)\.test\.ts$/.test(file));
+  const hasTests = files.some(
+    (file) => file.startsWith(`${root}/`) && /(?<!\.nightly|\.release)\.test\.ts$/.test(file),
+  );
   const helpers = files.filter((file) => file.startsWith('tests/') && !file.endsWith('.test.ts'));
   const test = { command: 'vitest run --mode quick+ci', options: { cwd: root } };
   return {

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { runProgram, runProgramSync } from './run-program.js';
 
-it('finds npm, which is a .cmd file on Windows', async () => {
+it('finds npm, which is a .cmd file on Windows', { tags: 'slow' }, async () => {
   expect(await runProgram('npm', ['--version'])).toMatch(/^\d+\.\d+/);
 });
 

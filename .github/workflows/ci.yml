@@ -1,4 +1,4 @@
-# The other versions of Node.js, and the installation from git, are tested by nightly.yml.
+# The other versions of Node.js, and the installation from git, are tested by weekly.yml.
 name: ci
 
 on:
@@ -50,12 +50,13 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - { node: '20', script: test }
-          - { node: '24', script: 'test:ci' }
+          - { node: '20', mode: quick+slow }
+          - { node: '24', mode: ci }
     uses: ./.github/workflows/debian.yml
     with:
+      name: ${{ matrix.mode }}
       node: ${{ matrix.node }}
-      command: .ci/install-programs && npm run ${{ matrix.script }}
+      command: .ci/install-programs && npx vitest run --mode ${{ matrix.mode }}
 
   other-systems:
     strategy:
@@ -73,9 +74,7 @@ jobs:
           node-version: 24
           cache: npm
       - run: npm ci
-      - run: npm test
-        env:
-          ALL_VARIANTS: '1'
+      - run: npx vitest run --mode quick+slow
 
   action:
     runs-on: ubuntu-latest

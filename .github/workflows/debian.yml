@@ -4,6 +4,10 @@ name: debian
 on:
   workflow_call:
     inputs:
+      name:
+        description: The name of the uploaded reports
+        type: string
+        required: true
       node:
         description: The version of Node.js
         type: string
@@ -19,7 +23,7 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-latest
-    # A release runs the ci and nightly tiers in one job.
+    # A release runs all tiers in one job.
     timeout-minutes: 240
     container:
       image: buildpack-deps:bookworm
@@ -28,7 +32,6 @@ jobs:
     env:
       NX_DAEMON: 'false'
       FAIL_ON_SKIP: '1'
-      ALL_VARIANTS: '1'
     steps:
       # The upgrade tests build the last release from the git history.
       - uses: actions/checkout@v6
@@ -47,3 +50,9 @@ jobs:
           init-shell: none
       - run: npm ci
       - run: ${{ inputs.command }}
+      - name: Keep the result and the time of each test
+        if: ${{ !cancelled() }}
+        uses: actions/upload-artifact@v6
+        with:
+          name: reports-${{ inputs.name }}
+          path: reports/*.json

@@ -1,5 +1,4 @@
-# What takes too long for every push: the nightly tier, all tests and package managers on each
-# version of Node.js, and each version on Windows and macOS.
+# New seeds, and the faults of real processes.
 name: nightly
 
 on:
@@ -10,63 +9,10 @@ on:
 permissions:
   contents: read
 
-env:
-  NX_DAEMON: 'false'
-
 jobs:
   nightly:
     uses: ./.github/workflows/debian.yml
     with:
+      name: nightly
       node: '26'
       command: npm run test:nightly
-
-  matrix:
-    strategy:
-      fail-fast: false
-      matrix:
-        node: ['20', '22', '24', '26']
-    uses: ./.github/workflows/debian.yml
-    with:
-      node: ${{ matrix.node }}
-      command: .ci/install-programs nightly && npm run test:matrix -- ${{ matrix.node }}
-
-  other-systems:
-    strategy:
-      fail-fast: false
-      matrix:
-        os: [windows-latest, macos-latest]
-        node: [20, 22, 24, 26]
-    runs-on: ${{ matrix.os }}
-    timeout-minutes: 45
-    defaults:
-      run:
-        # PowerShell would remove the `--` from the arguments of npm.
-        shell: bash
-    steps:
-      - uses: actions/checkout@v6
-        with:
-          fetch-depth: 0
-      - uses: actions/setup-node@v6
-        with:
-          node-version: ${{ matrix.node }}
-          cache: npm
-      - run: npm ci
-      - run: npm test
-        env:
-          ALL_VARIANTS: '1'
-      - run: npm run check:app -- --git npm
-        if: ${{ !cancelled() }}
-
-  action:
-    strategy:
-      fail-fast: false
-      matrix:
-        os: [windows-latest, macos-latest]
-    runs-on: ${{ matrix.os }}
-    timeout-minutes: 15
-    steps:
-      - uses: actions/checkout@v6
-      - uses: ./
-      - run: zkl put /greeting hello
-      - run: zkl cluster kill leader
-      - run: zkl get /greeting

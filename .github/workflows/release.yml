@@ -14,8 +14,9 @@ jobs:
   test:
     uses: ./.github/workflows/debian.yml
     with:
+      name: release
       node: '24'
-      command: .ci/run && .ci/run nightly
+      command: .ci/run && .ci/run nightly && .ci/run release
 
   # A job of its own, so that nothing that the tests leave behind is published or in the way.
   publish:

@@ -119,8 +119,7 @@ it('the table of required grants lists exactly the methods of the protocol', () 
 });
 
 describe.each(WAYS)('authorization over %s', (way) => {
-  const tags = way === 'gRPC' ? [] : ['variant'];
-  it('each method serves the callers that have its grant, and refuses all others', { tags }, async () => {
+  it('each method serves the callers that have its grant, and refuses all others', { tags: 'slow' }, async () => {
     const callers = ALL.split(' ').map((name) => ({ name, transport: guarded.as(name, way) }));
     for (const method of METHODS.filter((one) => carries(way, one))) {
       const [request, allowed] = CASES[method.parent.name] ?? CASES[method.name]!;

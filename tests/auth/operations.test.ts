@@ -1,6 +1,6 @@
 // Tests the authorization of every command, query and watch on a stream, over every protocol.
 import { createClient } from '@connectrpc/connect';
-import { firstInQuickTier } from '@zkl/dev-tools/quick-tier';
+import { sample } from '@zkl/dev-tools/sample';
 import { Relation, ZnodeService } from '@zkl/protocol';
 import type { Command, Compare, Query, Reply, TransactionCommand, TransactionOperation } from '@zkl/wire';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -101,19 +101,22 @@ let guarded: Guarded;
 beforeAll(async () => void (guarded = await startGuarded(cleanup)));
 afterAll(() => cleanup[Symbol.asyncDispose]());
 
-it.each(firstInQuickTier(STREAM_WAYS))('each operation on a stream is authorized separately, over %s', async (way) => {
-  for (const name of CALLERS) {
-    const stream = await StreamClient.open(guarded.as(name, way));
-    for (const [one] of CASES) {
-      if ('command' in one) stream.write(one);
-      else stream.operate(one);
+it.each(STREAM_WAYS.slice(0, sample(1, Infinity)))(
+  'each operation on a stream is authorized separately, over %s',
+  async (way) => {
+    for (const name of CALLERS) {
+      const stream = await StreamClient.open(guarded.as(name, way));
+      for (const [one] of CASES) {
+        if ('command' in one) stream.write(one);
+        else stream.operate(one);
+      }
+      expectVerdicts(name, await stream.nextReplies(CASES.length));
+      stream.end();
     }
-    expectVerdicts(name, await stream.nextReplies(CASES.length));
-    stream.end();
-  }
-});
+  },
+);
 
-describe.each(firstInQuickTier(WAYS))('authorization over %s', (way) => {
+describe.each(WAYS.slice(0, sample(1, Infinity)))('authorization over %s', (way) => {
   it('each operation of an Exchange call is authorized separately', async () => {
     for (const name of CALLERS)
       expectVerdicts(

@@ -1,3 +1,4 @@
+// @module-tag slow
 import { createClient, enqueue, Queue } from '@zkl/client-sdk';
 import { expect, it } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';

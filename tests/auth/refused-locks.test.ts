@@ -1,3 +1,4 @@
+// @module-tag slow
 import { createClient } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { describe, expect, it, vi } from 'vitest';
@@ -47,7 +48,6 @@ it('a lock waiter whose watch is refused removes its queue entry', async () => {
 
 it.each([true, false])(
   'of many locks beyond the limit on watches, only the deleted and the forbidden one are lost (stream: %s)',
-  { tags: 'slow' },
   async (stream) => {
     await using cleanup = new Cleanup();
     // The caller may not watch /top, which is the common ancestor of its locks.
@@ -76,7 +76,7 @@ it.each([true, false])(
   },
 );
 
-describe('locks beyond the limit on watches, under two grants,', { tags: 'slow' }, () => {
+describe('locks beyond the limit on watches, under two grants,', () => {
   const policy = POLICY + APP_GRANT.replace('/top/app', '/top/apple');
 
   /** Holds locks under both grants, and resolves once each has been read. */

@@ -1,5 +1,4 @@
 // `apply` and `mv` read before they write, and must not lose another client's write in between.
-import { firstInQuickTier } from '@zkl/dev-tools/quick-tier';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { type Site, startSite } from './transfer-site.js';
@@ -11,20 +10,18 @@ afterAll(() => cleanup[Symbol.asyncDispose]());
 
 const CONTENTS = { '.': 'top', a: '', 'a/b': null, c: '3' };
 
-test.each(
-  firstInQuickTier([
-    ['a', 'was set', (path: string) => site.client.set(path, 'theirs')],
-    ['a', 'was deleted after', (path: string) => site.client.delete(path)],
-    [
-      'a',
-      'was deleted and created again',
-      (path: string) => site.client.transaction().delete(path).create(path, '1').commit(),
-    ],
-    ['new', 'was created', (path: string) => site.client.create(path, 'theirs')],
-    ['old', 'was set', (path: string) => site.client.set(path, 'theirs')],
-    ['old', 'has a new child', (path: string) => site.client.create(`${path}/theirs`)],
-  ]),
-)('`apply` writes nothing if %s %s after the diff, in the same run or since --base', async (name, what, change) => {
+test.each([
+  ['a', 'was set', (path: string) => site.client.set(path, 'theirs')],
+  ['a', 'was deleted after', (path: string) => site.client.delete(path)],
+  [
+    'a',
+    'was deleted and created again',
+    (path: string) => site.client.transaction().delete(path).create(path, '1').commit(),
+  ],
+  ['new', 'was created', (path: string) => site.client.create(path, 'theirs')],
+  ['old', 'was set', (path: string) => site.client.set(path, 'theirs')],
+  ['old', 'has a new child', (path: string) => site.client.create(`${path}/theirs`)],
+])('`apply` writes nothing if %s %s after the diff, in the same run or since --base', async (name, what, change) => {
   const directory = await site.files({ a: '2', b: '2', new: '2' });
   for (const isOneRun of [true, false]) {
     const root = await site.tree({ a: '1', b: '1', old: '1' });

@@ -50,7 +50,7 @@ describe.each([['lock'], ['elect'], ['watch', '--count', '1']])('`%s`', (name, .
   test.each([
     ['exit 0', 0],
     ['kill -TERM $$', 143],
-  ])('with a program that ends by `%s` exits with %i', { tags: 'variant' }, expectExit);
+  ])('with a program that ends by `%s` exits with %i', { tags: 'slow' }, expectExit);
 
   test('exits with 1 if the program cannot be started', { tags: 'slow' }, async () => {
     const { code, stderr } = await site.run([name, await site.tree({}), '--', `${site.directory}/missing`]);

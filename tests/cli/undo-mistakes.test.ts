@@ -1,14 +1,15 @@
 /**
  * After any mistake, `undo` lowers no token or counter, and repeats no acknowledged work. What it
- * does not name is back. `UNDO_SEEDS` sets the number of seeds.
+ * does not name is back.
  */
+import { sample } from '@zkl/dev-tools/sample';
 import { seedRange } from '@zkl/dev-tools/seeds';
-import { afterAll, inject, test } from 'vitest';
+import { afterAll, test } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { startSite } from './transfer-site.js';
 import { HISTORY_CHANGES, runSeed } from './undo/run-seed.js';
 
-const SEEDS = Number(process.env['UNDO_SEEDS'] ?? (inject('isFullSample') ? 500 : 42));
+const SEEDS = sample(42, 42, 500);
 
 const cleanup = new Cleanup();
 const site = await startSite(cleanup, { limits: { historyChangesMax: HISTORY_CHANGES } });

@@ -10,6 +10,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { createClient } from '@connectrpc/connect';
 import { createGrpcTransport, Http2SessionManager } from '@connectrpc/connect-node';
+import { sample } from '@zkl/dev-tools/sample';
 import { RegisterService } from '@zkl/protocol';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
@@ -17,11 +18,11 @@ import { until } from '../support/until.js';
 import { attacks } from './attacks.js';
 
 /**
- * `ZKL_HOSTILE_SECONDS=20 ZKL_HOSTILE_SCALE=10 npx vitest run tests/hostile` attacks for longer,
- * with 10,000 idle connections and 2,000 slow readers. The figures go to reports/hostile.json.
+ * `SAMPLE=10 npx vitest run tests/hostile` attacks for longer, with 10,000 idle connections and
+ * 2,000 slow readers. The figures then go to reports/hostile.json.
  */
-const ATTACK_MS = Number(process.env['ZKL_HOSTILE_SECONDS'] ?? 0.5) * 1_000;
-const SCALE = Number(process.env['ZKL_HOSTILE_SCALE'] ?? 1);
+const ATTACK_MS = sample(500);
+const SCALE = sample(1);
 const RSS_MIB_MAX = 1_024;
 /** The heap of a small container. A server that needs more crashes, which fails the test. */
 const HEAP_FLAG = '--max-old-space-size=256';
@@ -64,7 +65,7 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
-  if (process.env['ZKL_HOSTILE_SECONDS'] !== undefined) {
+  if (SCALE > 1) {
     const folder = fileURLToPath(new URL('../../reports', import.meta.url));
     mkdirSync(folder, { recursive: true });
     writeFileSync(`${folder}/hostile.json`, `${JSON.stringify(figures, undefined, 2)}\n`);

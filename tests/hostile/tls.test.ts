@@ -4,14 +4,12 @@ import { Duplex } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { connect as connectTls } from 'node:tls';
 import { createClient } from '@zkl/client-sdk';
+import { sample } from '@zkl/dev-tools/sample';
 import { afterAll, afterEach, expect, it } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { planCluster } from '../support/cluster.js';
 import { PATIENCE_MS, until } from '../support/until.js';
 import { answerTo, GET_METRICS, handshake, newAuthority, outcomeOf } from '../tls/support.js';
-
-/** `ZKL_HOSTILE_SCALE=10` sends 10,000 incomplete TLS ClientHello messages. */
-const SCALE = Number(process.env['ZKL_HOSTILE_SCALE'] ?? 1);
 
 // The servers run in this process, so an unhandled error fails the run.
 const cleanup = new Cleanup();
@@ -66,7 +64,7 @@ function through(raw: Socket, send: (bytes: Buffer) => unknown): Duplex {
 }
 
 it('incomplete TLS hellos delay neither a client nor a restarting peer, and are closed', async () => {
-  await sendOnEach(1_000 * SCALE, hello.subarray(0, 100));
+  await sendOnEach(sample(1_000), hello.subarray(0, 100));
   await cluster.start(2, options);
   await cluster.untilUp();
   await expectServed();

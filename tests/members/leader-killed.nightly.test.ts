@@ -1,12 +1,13 @@
 /**
  * Kills the leader between the two steps of a change of voters: after it has sent the joint member
- * list to some or all followers, and before it sends the final one. LEADER_KILLS sets the count.
+ * list to some or all followers, and before it sends the final one.
  */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { compareDigests } from '@zkl/cli/cluster';
 import { createClient } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
+import { sample } from '@zkl/dev-tools/sample';
 import { expect, test } from 'vitest';
 import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import { membersOf } from '../support/ports.js';
@@ -15,7 +16,7 @@ import { eventually, PATIENCE_MS, until } from '../support/until.js';
 import { Clients } from '../upgrade/clients.js';
 import { leadersList, untilMembers } from './member-list.js';
 
-const KILLS = Number(process.env['LEADER_KILLS'] ?? 4);
+const KILLS = sample(4);
 const SIZE = 5;
 const HOOK = new URL('kill-before-list.mjs', import.meta.url).href;
 

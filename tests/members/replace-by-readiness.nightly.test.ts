@@ -1,6 +1,6 @@
-// The variable REPLACEMENTS sets how many servers are replaced in a row. Default: each one once.
 import { createClient } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
+import { sample } from '@zkl/dev-tools/sample';
 import { expect, test } from 'vitest';
 import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import { freePort, membersOf } from '../support/ports.js';
@@ -10,7 +10,6 @@ import { Clients } from '../upgrade/clients.js';
 import { PEER_SECRET } from './changing-cluster.js';
 import { leadersList } from './member-list.js';
 
-const REPLACEMENTS = Number(process.env['REPLACEMENTS'] ?? 0);
 const WRITES_PER_SECOND = 100;
 
 interface Machine {
@@ -56,7 +55,7 @@ test.each([3, 5])(
     const clients = await Clients.start({ createClient, Lock }, endpoints, { count: 3, rate: WRITES_PER_SECOND });
     cleanup.add(() => clients.close());
 
-    for (let done = 0; done < Math.max(size, REPLACEMENTS); done++) {
+    for (let done = 0; done < sample(size); done++) {
       const join = machines.map(({ address }) => address).join();
       const added = await startMachine(cleanup, `127.0.0.1:${await freePort()}`, '--join', join);
       await untilReady(added);
@@ -78,5 +77,4 @@ test.each([3, 5])(
     });
     expect(list.members.length).toBeLessThanOrEqual(size + 2);
   },
-  300_000 + 30_000 * REPLACEMENTS,
 );

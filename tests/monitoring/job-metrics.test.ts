@@ -14,7 +14,7 @@ function countsIn(text: string): Record<string, number> {
   return Object.fromEntries([...samples].map(([, kind = 'jobs', count]) => [kind, Number(count)]));
 }
 
-it('the leader alone counts what a check of all paths finds, without names', { tags: 'slow' }, async () => {
+it('the leader alone counts what a check of all paths finds, without names', async () => {
   await using cleanup = new Cleanup();
   const cluster = await startCluster(cleanup, 3);
   const client = cleanup.use(createClient({ endpoints: cluster.endpoints, logger: false }));

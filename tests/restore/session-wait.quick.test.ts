@@ -1,5 +1,5 @@
+// @module-tag slow
 // A lock holder of the old cluster must have given up before the restored cluster grants its lock.
-import { firstInQuickTier } from '@zkl/dev-tools/quick-tier';
 import { describe, it } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { Site } from './support.js';
@@ -11,13 +11,11 @@ const limitOf = (maxSessionTimeoutMs: number) => ({ timing: { maxSessionTimeoutM
 
 describe.concurrent('the wait of a restore', () => {
   // Only one of the three timeouts is long in each row, so the others cannot cause the wait.
-  it.for(
-    firstInQuickTier([
-      { longest: 'a session in the backup', sessionMs: HOUR_MS, backupMs: SHORT_MS, optionsMs: SHORT_MS },
-      { longest: 'the limit in the backup', sessionMs: 60_000, backupMs: HOUR_MS, optionsMs: SHORT_MS },
-      { longest: 'the limit in the options', sessionMs: 60_000, backupMs: SHORT_MS, optionsMs: HOUR_MS },
-    ]),
-  )('is planned for $longest', async ({ sessionMs, backupMs, optionsMs }, { expect }) => {
+  it.for([
+    { longest: 'a session in the backup', sessionMs: HOUR_MS, backupMs: SHORT_MS, optionsMs: SHORT_MS },
+    { longest: 'the limit in the backup', sessionMs: 60_000, backupMs: HOUR_MS, optionsMs: SHORT_MS },
+    { longest: 'the limit in the options', sessionMs: 60_000, backupMs: SHORT_MS, optionsMs: HOUR_MS },
+  ])('is planned for $longest', async ({ sessionMs, backupMs, optionsMs }, { expect }) => {
     await using cleanup = new Cleanup();
     const site = await Site.of(cleanup, 1);
     await site.serve([1], limitOf(sessionMs));

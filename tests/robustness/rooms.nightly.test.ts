@@ -1,6 +1,6 @@
 /**
  * Runs examples/rooms as three processes on three servers, through deploys, kills and a freeze.
- * ROOMS sets the number of rooms, all of which stay loaded.
+ * All rooms stay loaded.
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
@@ -8,6 +8,7 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { sample } from '@zkl/dev-tools/sample';
 import { expect, test } from 'vitest';
 import { Connections } from '../../examples/rooms/connections.js';
 import type { Acknowledgement, Message, Request } from '../../examples/rooms/protocol.js';
@@ -17,7 +18,7 @@ import { Cleanup } from '../support/cleanup.js';
 import { ProcessCluster } from '../support/process-cluster.js';
 import { eventually, PATIENCE_MS, until } from '../support/until.js';
 
-const ROOMS = Number(process.env['ROOMS'] ?? 300);
+const ROOMS = sample(300);
 /** Each sender has one message in flight, for at least the second that a save takes. */
 const SENDERS = Math.min(400, Math.ceil(ROOMS / 3));
 const ROUND_MS_MAX = 2 * PATIENCE_MS + 30 * ROOMS;

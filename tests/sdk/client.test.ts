@@ -54,7 +54,7 @@ describe('a client of three real servers', () => {
     expect([read.text(), read.guesses, read.hits]).toEqual(['hello', 2n, 1n]);
   });
 
-  it('a local read with `atLeast` sees the write at that zxid on every server', async () => {
+  it('a local read with `atLeast` sees the write at that zxid on every server', { tags: 'slow' }, async () => {
     await client.create('/seen', '0');
     for (const serverId of [1, 2, 3]) {
       await using pinned = createClient({ endpoints: cluster.endpoints, server: serverId });
@@ -67,7 +67,7 @@ describe('a client of three real servers', () => {
     }
   });
 
-  it('local reads never return older data, whichever server the client moves to', async () => {
+  it('local reads never return older data, whichever server the client moves to', { tags: 'slow' }, async () => {
     await using moving = createClient({ endpoints: cluster.endpoints });
     await moving.create('/moving', '0');
     for (let i = 1; i <= 30; i += 1) {

@@ -59,7 +59,7 @@ it('a client without sessions stores a waiting item before it closes', async () 
   expect(await client.exists('/last/items')).toMatchObject({ numChildren: 2 });
 });
 
-it('close releases a lease whose release waits for a blocked write', async () => {
+it('close releases a lease whose release waits for a blocked write', { tags: 'slow' }, async () => {
   const sockets: Socket[] = [];
   const closing = createClient({
     ...OPTIONS,

@@ -91,7 +91,7 @@ describe('without a server', () => {
 });
 
 describe('a wait that times out', () => {
-  it('a lock timeout has no cause if the lock is merely held', { tags: 'variant' }, async () => {
+  it('a lock timeout has no cause if the lock is merely held', async () => {
     await using client = createClient({ endpoints: cluster.endpoints });
     const error = await withLock(client, '/held', () =>
       rejection(withLock(client, '/held', nothing, { timeoutMs: 1_500 })),
@@ -99,26 +99,22 @@ describe('a wait that times out', () => {
     expect([error.name, error.cause]).toEqual(['TimeoutError', undefined]);
   });
 
-  it(
-    "a lock timeout has the server's refusal as its cause if no session can be opened, and the refusal is logged",
-    { tags: 'variant' },
-    async () => {
-      await using full = await Cluster.start(1, { limits: { sessionsMax: 1 } });
-      const { logger, find } = recorder();
-      await using other = createClient({ endpoints: full.endpoints });
-      await other.session();
-      await using client = createClient({ endpoints: full.endpoints, timeoutMs: 1_000, logger });
-      const stop = new AbortController();
-      const waiting = rejection(withLock(client, '/a', nothing, { signal: stop.signal }));
-      expect((await find('still_waiting')).err).toMatchObject({ code: 'TOO_MANY_SESSIONS' });
-      await until(async () => {
-        const { cause } = await rejection(withLock(client, '/a', nothing, { timeoutMs: 100 }));
-        return (cause as { code: string } | undefined)?.code === 'TOO_MANY_SESSIONS';
-      });
-      stop.abort();
-      await waiting;
-    },
-  );
+  it("a lock timeout has the server's refusal as its cause if no session can be opened, and the refusal is logged", async () => {
+    await using full = await Cluster.start(1, { limits: { sessionsMax: 1 } });
+    const { logger, find } = recorder();
+    await using other = createClient({ endpoints: full.endpoints });
+    await other.session();
+    await using client = createClient({ endpoints: full.endpoints, timeoutMs: 1_000, logger });
+    const stop = new AbortController();
+    const waiting = rejection(withLock(client, '/a', nothing, { signal: stop.signal }));
+    expect((await find('still_waiting')).err).toMatchObject({ code: 'TOO_MANY_SESSIONS' });
+    await until(async () => {
+      const { cause } = await rejection(withLock(client, '/a', nothing, { timeoutMs: 100 }));
+      return (cause as { code: string } | undefined)?.code === 'TOO_MANY_SESSIONS';
+    });
+    stop.abort();
+    await waiting;
+  });
 });
 
 it('an outage is logged with the session and the lock that it costs, and a mirror is not current', async () => {
@@ -153,7 +149,7 @@ it('an outage is logged with the session and the lock that it costs, and a mirro
   expect(mirror.isCurrent).toBe(false);
 });
 
-it('a lost quorum is reported once to a client that only watches', { tags: 'variant' }, async () => {
+it('a lost quorum is reported once to a client that only watches', async () => {
   await using two = await Cluster.start(2, { timing: { leaderGraceMs: 200 } });
   const { logger, find, events } = recorder();
   await using client = createClient({ endpoints: two.endpoints, timeoutMs: 2_000, logger });

@@ -1,3 +1,4 @@
+// @module-tag slow
 import { createClient, isZklError } from '@zkl/client-sdk';
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { expect, it } from 'vitest';
@@ -24,7 +25,7 @@ it('a write whose responses are lost is applied once', async () => {
 
 it(
   "1,000 pipelined writes survive the leader's death, and none is lost or duplicated",
-  { tags: 'slow', timeout: 120_000 },
+  { timeout: 120_000 },
   async () => {
     await using cluster = await Cluster.start(3);
     await using client = createClient({ endpoints: cluster.endpoints, timeoutMs: 110_000 });
@@ -48,7 +49,7 @@ it(
   },
 );
 
-it("compare-and-set increments keep an exact count through the leader's death", { tags: 'slow' }, async () => {
+it("compare-and-set increments keep an exact count through the leader's death", async () => {
   await using cluster = await Cluster.start(3);
   await using client = createClient({ endpoints: cluster.endpoints, timeoutMs: 110_000 });
   await client.create('/count', '0');

@@ -1,12 +1,12 @@
 import { createClient as createRpcClient } from '@connectrpc/connect';
-import { firstInQuickTier } from '@zkl/dev-tools/quick-tier';
+import { sample } from '@zkl/dev-tools/sample';
 import { SessionService } from '@zkl/protocol';
 import { CREATE_MODES } from '@zkl/wire';
 import { createClient, type Client, type Session, type WatchStep } from '@zkl/client-sdk';
 import { fencedSet, TokenGuard } from '@zkl/client-sdk/recipes/fencing';
 import { Lock, type Holding } from '@zkl/client-sdk/recipes/lock';
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
-import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { connectTo } from '../server/clients.js';
 import { openSession } from '../server/stream-client.js';
 import { Cleanup } from '../support/cleanup.js';
@@ -71,7 +71,7 @@ describe('a lock that another process holds', () => {
 
   it(
     'a holder paused past its session timeout loses the lock: its signal is aborted, and its writes and token are refused',
-    { tags: 'signals' },
+    { tags: ['signals', 'slow'] },
     async () => {
       await client.create('/guarded', 'of nobody');
       await using holder = await startHolder('/stopped');
@@ -137,7 +137,7 @@ it('a lock serves 50 contenders one at a time when the leader is killed', { tags
 });
 
 it('a watch delivers each change once and in order across elections', { tags: 'slow' }, async () => {
-  const elections = inject('isShortRun') ? 2 : 5;
+  const elections = sample(5);
   await using own = await Cluster.start(3);
   await using writer = createClient({ endpoints: own.endpoints });
   await using cleanup = new Cleanup();
@@ -233,7 +233,7 @@ describe('a write whose response is lost', () => {
     return { answer: await writing, zxid };
   }
 
-  it.each(firstInQuickTier(CREATE_MODES))(
+  it.each(CREATE_MODES.slice(0, sample(1, Infinity)))(
     'a create whose response is lost is applied once and returns its original result: %s',
     async (mode) => {
       const ttlMs = mode.startsWith('ttl') ? 1_000_000 : undefined;
@@ -330,22 +330,26 @@ describe('a write whose response is lost', () => {
     expect(answer).toMatchObject({ code: 'NODE_EXISTS', outcome: 'rejected', zxid });
   });
 
-  it('a write fails with an unknown outcome if its session expires before the response arrives', async () => {
-    await using own = await TcpProxy.start(cluster.endpoints[leader - 1]!);
-    await using cutOff = createClient({ endpoints: [own.address], discover: false });
-    const sessions = cluster.server(leader).status().sessions;
-    const ending = await cutOff.session({ timeoutMs: 2_000 });
-    await ending.exists('/lost');
-    const before = await applied();
-    own.muted = true;
-    const writing = failure(ending.create('/lost/untold'));
-    await until(async () => (await applied()) > before);
-    expect(await writing).toMatchObject({ code: 'SESSION_EXPIRED', outcome: 'unknown', path: '/lost/untold' });
-    expect(await client.exists('/lost/untold')).toBeDefined();
-    expect(await failure(ending.create('/lost/late'))).toMatchObject({ outcome: 'rejected' });
-    // The session expires on the client first, so wait until the server has expired it too.
-    await until(() => cluster.server(leader).status().sessions === sessions);
-  });
+  it(
+    'a write fails with an unknown outcome if its session expires before the response arrives',
+    { tags: 'slow' },
+    async () => {
+      await using own = await TcpProxy.start(cluster.endpoints[leader - 1]!);
+      await using cutOff = createClient({ endpoints: [own.address], discover: false });
+      const sessions = cluster.server(leader).status().sessions;
+      const ending = await cutOff.session({ timeoutMs: 2_000 });
+      await ending.exists('/lost');
+      const before = await applied();
+      own.muted = true;
+      const writing = failure(ending.create('/lost/untold'));
+      await until(async () => (await applied()) > before);
+      expect(await writing).toMatchObject({ code: 'SESSION_EXPIRED', outcome: 'unknown', path: '/lost/untold' });
+      expect(await client.exists('/lost/untold')).toBeDefined();
+      expect(await failure(ending.create('/lost/late'))).toMatchObject({ outcome: 'rejected' });
+      // The session expires on the client first, so wait until the server has expired it too.
+      await until(() => cluster.server(leader).status().sessions === sessions);
+    },
+  );
 
   it('opening or closing a session is applied once and returns its original result if the response is lost', async () => {
     const sessions = (): number => cluster.server(leader).status().sessions;

@@ -89,24 +89,28 @@ const RECIPES: Record<string, (client: Client, fn: Fn) => Promise<unknown>> = {
   },
 };
 
-it.for(Object.entries(RECIPES))('%s hands over when the function of a given-up session has ended', async ([, run]) => {
-  const { client, giveUp } = openClient();
-  const finish = withResolvers<void>();
-  let runs = 0;
-  const fn: Fn = async ({ signal }) => {
-    runs += 1;
-    await finish.promise;
-    signal.throwIfAborted();
-  };
-  run(client, fn).catch(() => undefined);
-  await until(() => runs === 1);
-  giveUp();
-  run(openClient().client, fn).catch(() => undefined);
-  await untilAnotherIsClosed();
-  expect(runs).toBe(1);
-  finish.resolve();
-  await until(() => runs > 1);
-});
+it.for(Object.entries(RECIPES))(
+  '%s hands over when the function of a given-up session has ended',
+  { tags: 'slow' },
+  async ([, run]) => {
+    const { client, giveUp } = openClient();
+    const finish = withResolvers<void>();
+    let runs = 0;
+    const fn: Fn = async ({ signal }) => {
+      runs += 1;
+      await finish.promise;
+      signal.throwIfAborted();
+    };
+    run(client, fn).catch(() => undefined);
+    await until(() => runs === 1);
+    giveUp();
+    run(openClient().client, fn).catch(() => undefined);
+    await untilAnotherIsClosed();
+    expect(runs).toBe(1);
+    finish.resolve();
+    await until(() => runs > 1);
+  },
+);
 
 const OUTLIVING_RECIPES: typeof RECIPES = {
   withPartitions: (client, fn) => withPartitions(client, '/background', 1, fn),

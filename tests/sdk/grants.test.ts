@@ -15,7 +15,7 @@ import { runOnce } from '@zkl/client-sdk/recipes/run-once';
 import { Semaphore } from '@zkl/client-sdk/recipes/semaphore';
 import { ServiceDirectory } from '@zkl/client-sdk/recipes/service-discovery';
 import { withLock } from '@zkl/client-sdk/recipes/with-lock';
-import { firstInQuickTier } from '@zkl/dev-tools/quick-tier';
+import { sample } from '@zkl/dev-tools/sample';
 import { zklCoordinator } from '@zkl/node-cron';
 import { Redlock } from '@zkl/redlock';
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
@@ -101,7 +101,7 @@ describe('writes that the policy forbids', () => {
   });
 });
 
-it.each(firstInQuickTier(CHANNELS))(
+it.each(CHANNELS.slice(0, sample(1, Infinity)))(
   'the audit log records changes and refusals over %s, without data, tokens or client ids',
   async (channel) => {
     const [ids, name] = [sentIds(), `audited-${CHANNELS.indexOf(channel)}`];
@@ -168,8 +168,9 @@ const RECIPES: Record<string, (path: string, session: Session, client: Client) =
   },
 };
 
-it.each(firstInQuickTier(Object.entries(RECIPES)))(
+it.each(Object.entries(RECIPES))(
   'the %s recipe needs only read and write permission at its own path',
+  { tags: 'slow' },
   async (name, use) => {
     const path = name === 'redlock' ? '/redlock' : `/team/${name}`;
     await cluster.setRights({ paths: [path] });

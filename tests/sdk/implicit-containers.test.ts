@@ -1,4 +1,4 @@
-// @module-tag variant
+// @module-tag slow
 import { acquireLease, enqueue, withLock, type Client } from '@zkl/client-sdk';
 import { Inspector } from '@zkl/client-sdk/inspect';
 import { TestCluster } from '@zkl/testing';

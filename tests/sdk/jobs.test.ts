@@ -138,7 +138,7 @@ describe('the client of an embedded server', () => {
     },
   );
 
-  it("an embedded server's client releases its locks when the server stops", async () => {
+  it("an embedded server's client releases its locks when the server stops", { tags: 'slow' }, async () => {
     await using three = await Cluster.start(3);
     const [first, second] = await Promise.all([1, 2].map((id) => three.server(id).client({ timeoutMs: PATIENCE_MS })));
     const session = await first!.session({ timeoutMs: PATIENCE_MS });

@@ -169,7 +169,7 @@ describe('lockHolder', () => {
     expect(entries.length).toBeGreaterThan(2 * LONG_QUEUE - 10);
   });
 
-  it('needs only the grant read, and follows a chroot', async () => {
+  it('needs only the grant read, and follows a chroot', { tags: 'slow' }, async () => {
     await using own = new Cleanup();
     const { baseUrl } = await startGuarded(own);
     const as = (name: string, chroot?: string): Client =>

@@ -5,7 +5,7 @@
 import { createClient, type Client, type Session } from '@zkl/client-sdk';
 import { LeaderElection } from '@zkl/client-sdk/recipes/leader-election';
 import { Lock, type Holding } from '@zkl/client-sdk/recipes/lock';
-import { firstInQuickTier } from '@zkl/dev-tools/quick-tier';
+import { sample } from '@zkl/dev-tools/sample';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { Cluster, startServer } from '../support/cluster.js';
@@ -117,7 +117,7 @@ it("a lock waiter joins the queue again if its entry is deleted together with th
   expect((await second.held).token).toBeGreaterThan(zxid);
 });
 
-it.each(firstInQuickTier(['_c_1234-lock-', 'lock-1-', 'write-']))(
+it.each(['_c_1234-lock-', 'lock-1-', 'write-'].slice(0, sample(1, Infinity)))(
   'a lock waiter waits for an earlier entry with the prefix %s',
   async (prefix) => {
     const path = `/foreign${prefix}`;

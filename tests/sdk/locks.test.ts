@@ -10,7 +10,6 @@ import { Semaphore } from '@zkl/client-sdk/recipes/semaphore';
 import { withLock } from '@zkl/client-sdk/recipes/with-lock';
 import { AsyncLocalStorage, createHook } from 'node:async_hooks';
 import { getEventListeners } from 'node:events';
-import { firstInQuickTier } from '@zkl/dev-tools/quick-tier';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { Cluster } from '../support/cluster.js';
 import { until } from '../support/until.js';
@@ -72,8 +71,9 @@ const takers: readonly (readonly [
 ];
 
 describe("manual deletion of a recipe's znodes", () => {
-  it.each(firstInQuickTier(takers))(
+  it.each(takers)(
     'releasing %s after its znodes were deleted does not affect the next holder',
+    { tags: 'slow' },
     async (what, take) => {
       const path = `/removed/${what.replaceAll(' ', '-')}`;
       const first = await take(a, path, {});

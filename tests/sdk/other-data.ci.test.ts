@@ -75,24 +75,20 @@ describe.concurrent.each([{ stream: true }, { stream: false }])('with %o', (how)
     expect((await client.get('/a')).text()).toBe('of somebody else');
   });
 
-  test(
-    'a client with one of three endpoints finds the cluster after its data is replaced, whichever server leads',
-    { tags: 'variant' },
-    async () => {
-      await using cluster = await Cluster.start(3);
-      await using client = createClient({ endpoints: cluster.endpoints.slice(0, 1), timeoutMs: 30_000, ...how });
-      const changes: HistoryChange[] = [];
-      client.onHistory((change) => changes.push(change));
-      for (let i = 0; i < 50; i += 1) await client.create(`/${i}`);
-      const session = await client.session();
-      await replaceData(cluster);
-      await until(() => changes.length > 0 || client.exists('/').then(() => false));
-      for (let i = 0; i < 10; i += 1) await client.create(`/${i}`);
-      expect(await countOf(cluster)).toBe(10);
-      expect(session.signal.aborted).toBe(true);
-      expect(changes.map(({ kind }) => kind)).toEqual(['replaced']);
-    },
-  );
+  test('a client with one of three endpoints finds the cluster after its data is replaced, whichever server leads', async () => {
+    await using cluster = await Cluster.start(3);
+    await using client = createClient({ endpoints: cluster.endpoints.slice(0, 1), timeoutMs: 30_000, ...how });
+    const changes: HistoryChange[] = [];
+    client.onHistory((change) => changes.push(change));
+    for (let i = 0; i < 50; i += 1) await client.create(`/${i}`);
+    const session = await client.session();
+    await replaceData(cluster);
+    await until(() => changes.length > 0 || client.exists('/').then(() => false));
+    for (let i = 0; i < 10; i += 1) await client.create(`/${i}`);
+    expect(await countOf(cluster)).toBe(10);
+    expect(session.signal.aborted).toBe(true);
+    expect(changes.map(({ kind }) => kind)).toEqual(['replaced']);
+  });
 
   test('a client with endpoints of two clusters uses only the one that responded first, even while that one is down', async () => {
     await using one = await Cluster.start(1);
@@ -109,21 +105,17 @@ describe.concurrent.each([{ stream: true }, { stream: false }])('with %o', (how)
     expect(await countOf(mine)).toBeGreaterThanOrEqual(40);
   });
 
-  test(
-    'a client sends no write to member addresses that lead to another cluster with the same name',
-    { tags: 'variant' },
-    async () => {
-      await using inside = await Cluster.start(3);
-      await using outside = await Cluster.start(3);
-      const leader = await inside.untilLeader();
-      const portOf = (endpoint: string | undefined): number => Number(endpoint?.split(':')[1]);
-      const published = portOf(inside.endpoints[leader === 1 ? 1 : 0]);
-      const ports = new Map(inside.endpoints.map((inner, at) => [portOf(inner), portOf(outside.endpoints[at])]));
-      const dial: NodeClientOptions['connect'] = ({ port }) =>
-        connect(port === 1 ? published : (ports.get(port) ?? port), '127.0.0.1');
-      await using client = createClient({ endpoints: ['127.0.0.1:1'], connect: dial, timeoutMs: 30_000, ...how });
-      for (let i = 0; i < 100; i += 1) await client.create(`/${i}`);
-      expect([await countOf(inside), await countOf(outside)]).toEqual([100, 0]);
-    },
-  );
+  test('a client sends no write to member addresses that lead to another cluster with the same name', async () => {
+    await using inside = await Cluster.start(3);
+    await using outside = await Cluster.start(3);
+    const leader = await inside.untilLeader();
+    const portOf = (endpoint: string | undefined): number => Number(endpoint?.split(':')[1]);
+    const published = portOf(inside.endpoints[leader === 1 ? 1 : 0]);
+    const ports = new Map(inside.endpoints.map((inner, at) => [portOf(inner), portOf(outside.endpoints[at])]));
+    const dial: NodeClientOptions['connect'] = ({ port }) =>
+      connect(port === 1 ? published : (ports.get(port) ?? port), '127.0.0.1');
+    await using client = createClient({ endpoints: ['127.0.0.1:1'], connect: dial, timeoutMs: 30_000, ...how });
+    for (let i = 0; i < 100; i += 1) await client.create(`/${i}`);
+    expect([await countOf(inside), await countOf(outside)]).toEqual([100, 0]);
+  });
 });

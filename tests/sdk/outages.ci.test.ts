@@ -23,54 +23,50 @@ async function outlastCalls(client: Client): Promise<void> {
 }
 
 describe.concurrent('a cluster outage that is longer than every timeout', () => {
-  it(
-    'recipes that outlive their sessions resume when the cluster returns from a long outage',
-    { tags: 'slow' },
-    async () => {
-      // The maximum also caps the sessions that recipes open with the default timeout.
-      await using cluster = await Cluster.start(3, { timing: { maxSessionTimeoutMs: SESSION_MS } });
-      await using client = createClient({ endpoints: cluster.endpoints, timeoutMs: CALL_MS });
-      const stop = new AbortController();
-      const tokens: bigint[] = [];
-      const leading = (async () => {
-        const options = { sessionTimeoutMs: SESSION_MS, signal: stop.signal };
-        for await (const term of leaderTerms(client, '/leader', options)) {
-          tokens.push(term.token);
-          await until(() => term.signal.aborted || stop.signal.aborted);
-        }
-      })();
-      await using there = new PersistentEphemeral(client, '/there/me', 'x', SESSION_MS);
-      await using member = new Group(client, '/group').stay(client, 'me');
-      const services = new ServiceDirectory<number>(client, '/services');
-      await using instance = services.announce('mail', 'me', 1);
-      await using view = await services.follow('mail');
-      await Promise.all([there.ready, member.ready, instance.ready, until(() => tokens.length === 1)]);
-      let held: AbortSignal | undefined;
-      const losing = withLock(client, '/held', ({ signal }) => {
-        held = signal;
-        return until(() => signal.aborted);
-      });
-      const lost = failure(losing);
-      const lock = await until(() => held);
-      let ran = 0;
-      const waiting = withLock(client, '/held', () => (ran += 1));
-      await cluster.kill();
-      await until('the session to expire', () => lock.aborted);
-      await outlastCalls(client);
-      expect([tokens.length, ran]).toEqual([1, 0]);
-      await cluster.serve(cluster.ids);
-      expect((await lost).code).toBe('LOCK_LOST');
-      await waiting;
-      expect(ran).toBe(1);
-      await until(() => tokens.length === 2);
-      expect(tokens[1]).toBeGreaterThan(tokens[0]!);
-      for (const path of ['/there/me', '/group/me', '/services/mail/me'])
-        await until(async () => (await client.exists(path, { timeoutMs: PATIENCE_MS })) !== undefined);
-      await until(() => view.instances().length === 1);
-      stop.abort();
-      await leading;
-    },
-  );
+  it('recipes that outlive their sessions resume when the cluster returns from a long outage', async () => {
+    // The maximum also caps the sessions that recipes open with the default timeout.
+    await using cluster = await Cluster.start(3, { timing: { maxSessionTimeoutMs: SESSION_MS } });
+    await using client = createClient({ endpoints: cluster.endpoints, timeoutMs: CALL_MS });
+    const stop = new AbortController();
+    const tokens: bigint[] = [];
+    const leading = (async () => {
+      const options = { sessionTimeoutMs: SESSION_MS, signal: stop.signal };
+      for await (const term of leaderTerms(client, '/leader', options)) {
+        tokens.push(term.token);
+        await until(() => term.signal.aborted || stop.signal.aborted);
+      }
+    })();
+    await using there = new PersistentEphemeral(client, '/there/me', 'x', SESSION_MS);
+    await using member = new Group(client, '/group').stay(client, 'me');
+    const services = new ServiceDirectory<number>(client, '/services');
+    await using instance = services.announce('mail', 'me', 1);
+    await using view = await services.follow('mail');
+    await Promise.all([there.ready, member.ready, instance.ready, until(() => tokens.length === 1)]);
+    let held: AbortSignal | undefined;
+    const losing = withLock(client, '/held', ({ signal }) => {
+      held = signal;
+      return until(() => signal.aborted);
+    });
+    const lost = failure(losing);
+    const lock = await until(() => held);
+    let ran = 0;
+    const waiting = withLock(client, '/held', () => (ran += 1));
+    await cluster.kill();
+    await until('the session to expire', () => lock.aborted);
+    await outlastCalls(client);
+    expect([tokens.length, ran]).toEqual([1, 0]);
+    await cluster.serve(cluster.ids);
+    expect((await lost).code).toBe('LOCK_LOST');
+    await waiting;
+    expect(ran).toBe(1);
+    await until(() => tokens.length === 2);
+    expect(tokens[1]).toBeGreaterThan(tokens[0]!);
+    for (const path of ['/there/me', '/group/me', '/services/mail/me'])
+      await until(async () => (await client.exists(path, { timeoutMs: PATIENCE_MS })) !== undefined);
+    await until(() => view.instances().length === 1);
+    stop.abort();
+    await leading;
+  });
 
   it('waits in a live session survive an outage, and waits with a timeout or a signal end on time', async () => {
     await using cluster = await Cluster.start(3);
@@ -104,26 +100,22 @@ describe.concurrent('a cluster outage that is longer than every timeout', () => 
     await Promise.all(waiting);
   });
 
-  it(
-    'leaderTerms ends without an error if it is aborted or its client is closed during an outage',
-    { tags: 'slow' },
-    async () => {
-      const options = { endpoints: [`127.0.0.1:${await freePort()}`], timeoutMs: CALL_MS };
-      await using client = createClient(options);
-      const closed = createClient(options);
-      const stop = new AbortController();
-      const stand = async (terms: AsyncIterable<unknown>): Promise<string> => {
-        for await (const _ of terms) return 'a term';
-        return 'ended';
-      };
-      const standing = [
-        stand(leaderTerms(client, '/leader', { signal: stop.signal })),
-        stand(leaderTerms(closed, '/other-leader')),
-      ];
-      await outlastCalls(client);
-      stop.abort();
-      await closed.close();
-      expect(await Promise.all(standing)).toEqual(['ended', 'ended']);
-    },
-  );
+  it('leaderTerms ends without an error if it is aborted or its client is closed during an outage', async () => {
+    const options = { endpoints: [`127.0.0.1:${await freePort()}`], timeoutMs: CALL_MS };
+    await using client = createClient(options);
+    const closed = createClient(options);
+    const stop = new AbortController();
+    const stand = async (terms: AsyncIterable<unknown>): Promise<string> => {
+      for await (const _ of terms) return 'a term';
+      return 'ended';
+    };
+    const standing = [
+      stand(leaderTerms(client, '/leader', { signal: stop.signal })),
+      stand(leaderTerms(closed, '/other-leader')),
+    ];
+    await outlastCalls(client);
+    stop.abort();
+    await closed.close();
+    expect(await Promise.all(standing)).toEqual(['ended', 'ended']);
+  });
 });

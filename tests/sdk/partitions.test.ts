@@ -38,7 +38,7 @@ describe('rebalancing', () => {
     expect(group.calls).toHaveLength(12 + 6 + 4 + 4);
   });
 
-  it('workers in excess of the partitions wait as standbys', async () => {
+  it('workers in excess of the partitions wait as standbys', { tags: 'slow' }, async () => {
     await using group = new TestWorkers('/standby');
     const first = group.start(client, ['only']);
     await group.untilCounts(1);
@@ -203,26 +203,30 @@ describe('a partition handler', () => {
 });
 
 describe('a partition worker', () => {
-  it('a worker loses its partitions when its session expires, and rejoins when its handlers have finished', async () => {
-    await using proxy = await TcpProxy.start(cluster.endpoints[0]!);
-    await using cutOff = cluster.client({ endpoints: [proxy.address], discover: false });
-    await using group = new TestWorkers('/expiry');
-    const finish = withResolvers<void>();
-    const errors: unknown[] = [];
-    const handler = (owned: Owned) => finish.promise.then(() => untilRevoked(owned));
-    group.start(cutOff, 2, { sessionTimeoutMs: 1_500, handler, onError: (error) => void errors.push(error) });
-    await group.untilCounts(2);
-    proxy.muted = true;
-    group.start(client, 2);
-    await group.untilCounts(0, 2);
-    proxy.cut();
-    await until(() => errors.length === 2);
-    const workers = await childrenOf('/expiry/workers');
-    finish.resolve();
-    expect(workers).toBe(1);
-    expect(errors[0]).toMatchObject({ name: 'TimeoutError', message: expect.stringContaining('/expiry') as string });
-    await group.untilCounts(1, 1);
-  });
+  it(
+    'a worker loses its partitions when its session expires, and rejoins when its handlers have finished',
+    { tags: 'slow' },
+    async () => {
+      await using proxy = await TcpProxy.start(cluster.endpoints[0]!);
+      await using cutOff = cluster.client({ endpoints: [proxy.address], discover: false });
+      await using group = new TestWorkers('/expiry');
+      const finish = withResolvers<void>();
+      const errors: unknown[] = [];
+      const handler = (owned: Owned) => finish.promise.then(() => untilRevoked(owned));
+      group.start(cutOff, 2, { sessionTimeoutMs: 1_500, handler, onError: (error) => void errors.push(error) });
+      await group.untilCounts(2);
+      proxy.muted = true;
+      group.start(client, 2);
+      await group.untilCounts(0, 2);
+      proxy.cut();
+      await until(() => errors.length === 2);
+      const workers = await childrenOf('/expiry/workers');
+      finish.resolve();
+      expect(workers).toBe(1);
+      expect(errors[0]).toMatchObject({ name: 'TimeoutError', message: expect.stringContaining('/expiry') as string });
+      await group.untilCounts(1, 1);
+    },
+  );
 
   it('a partition worker finishes when its client is closed', async () => {
     await using group = new TestWorkers('/closed');

@@ -12,7 +12,7 @@ afterAll(() => cluster[Symbol.asyncDispose]());
 const textOf = async (path: string): Promise<string> => (await client.get(path)).text();
 const recreate = (path: string, data: string) => client.transaction().delete(path).create(path, data).commit();
 
-it('concurrent updates of one znode by one client make one attempt each, in any recipe', async () => {
+it('concurrent updates of one znode by one client make one attempt each, in any recipe', { tags: 'slow' }, async () => {
   // An attempt that seems stalled on a busy machine would let others start.
   const setTimer = setTimeout;
   const timers = vi.spyOn(globalThis, 'setTimeout');

@@ -106,31 +106,35 @@ describe('a lock', () => {
     await held.release();
   });
 
-  it('a disconnected holder loses the lock before the next holder gets it, and its fencing token is refused', async () => {
-    const leader = cluster.endpoints[(await cluster.untilLeader()) - 1]!;
-    const proxy = await TcpProxy.start(leader);
-    await using cutOff = createClient({ endpoints: [proxy.address], discover: false });
-    const old = await new Lock(await cutOff.session({ timeoutMs: 2_000 }), '/lock/cut').acquire();
-    let lostAt = 0;
-    old.signal.addEventListener('abort', () => (lostAt = performance.now()));
-    const next = new Lock(b, '/lock/cut').acquire().then((held) => ({ held, at: performance.now() }));
-    await until(async () => (await childrenOf('/lock/cut')) === 2);
-    const cutAt = performance.now();
-    await proxy[Symbol.asyncDispose]();
-    const { held, at } = await next;
-    expect(lostAt).toBeGreaterThan(0);
-    expect(lostAt).toBeLessThanOrEqual(at);
-    expect(at - cutAt).toBeGreaterThan(500);
-    const guard = new TokenGuard();
-    guard.admit(held.token);
-    expect(() => guard.admit(old.token)).toThrow('out of date');
-    await client.create('/guarded', '');
-    await fencedSet(client, '/guarded', 'new', held.token);
-    await fencedSet(client, '/guarded', 'newer', held.token);
-    expect(await failure(fencedSet(client, '/guarded', 'old', old.token))).toMatchObject({ code: 'BAD_VERSION' });
-    expect((await client.get('/guarded')).text()).toBe('newer');
-    await held.release();
-  });
+  it(
+    'a disconnected holder loses the lock before the next holder gets it, and its fencing token is refused',
+    { tags: 'slow' },
+    async () => {
+      const leader = cluster.endpoints[(await cluster.untilLeader()) - 1]!;
+      const proxy = await TcpProxy.start(leader);
+      await using cutOff = createClient({ endpoints: [proxy.address], discover: false });
+      const old = await new Lock(await cutOff.session({ timeoutMs: 2_000 }), '/lock/cut').acquire();
+      let lostAt = 0;
+      old.signal.addEventListener('abort', () => (lostAt = performance.now()));
+      const next = new Lock(b, '/lock/cut').acquire().then((held) => ({ held, at: performance.now() }));
+      await until(async () => (await childrenOf('/lock/cut')) === 2);
+      const cutAt = performance.now();
+      await proxy[Symbol.asyncDispose]();
+      const { held, at } = await next;
+      expect(lostAt).toBeGreaterThan(0);
+      expect(lostAt).toBeLessThanOrEqual(at);
+      expect(at - cutAt).toBeGreaterThan(500);
+      const guard = new TokenGuard();
+      guard.admit(held.token);
+      expect(() => guard.admit(old.token)).toThrow('out of date');
+      await client.create('/guarded', '');
+      await fencedSet(client, '/guarded', 'new', held.token);
+      await fencedSet(client, '/guarded', 'newer', held.token);
+      expect(await failure(fencedSet(client, '/guarded', 'old', old.token))).toMatchObject({ code: 'BAD_VERSION' });
+      expect((await client.get('/guarded')).text()).toBe('newer');
+      await held.release();
+    },
+  );
 });
 
 it(
@@ -260,7 +264,7 @@ describe('leader election', () => {
     });
   });
 
-  it('leaderTerms starts a new term after the session expires', async () => {
+  it('leaderTerms starts a new term after the session expires', { tags: 'slow' }, async () => {
     const sockets = new Set<Socket>();
     let isDown = false;
     await using flaky = createClient({

@@ -97,7 +97,7 @@ it.for([false, true])(
   },
 );
 
-it("replies on the data connection do not hide the loss of the sessions' connection", async () => {
+it("replies on the data connection do not hide the loss of the sessions' connection", { tags: 'slow' }, async () => {
   const { client, sockets } = observedClient({ attemptTimeoutMs: 500 });
   const session = await client.session();
   await session.exists('/');

@@ -60,16 +60,20 @@ describe('a session', () => {
     expect(states.filter((state) => state === 'closed')).toHaveLength(1);
   });
 
-  it.concurrent('a session stays alive while its client runs, even if the application makes no calls', async () => {
-    await using session = await client.session({ timeoutMs: 2_000 });
-    await session.create('/s/long', null, { mode: 'ephemeral' });
-    // The application makes no call for more than two timeouts.
-    await delay(2.25 * session.timeoutMs);
-    expect(session.state).toBe('connected');
-    expect(await client.exists('/s/long')).toBeDefined();
-  });
+  it.concurrent(
+    'a session stays alive while its client runs, even if the application makes no calls',
+    { tags: 'slow' },
+    async () => {
+      await using session = await client.session({ timeoutMs: 2_000 });
+      await session.create('/s/long', null, { mode: 'ephemeral' });
+      // The application makes no call for more than two timeouts.
+      await delay(2.25 * session.timeoutMs);
+      expect(session.state).toBe('connected');
+      expect(await client.exists('/s/long')).toBeDefined();
+    },
+  );
 
-  it.concurrent('a session expires on the client before it expires on the servers', async () => {
+  it.concurrent('a session expires on the client before it expires on the servers', { tags: 'slow' }, async () => {
     const leader = cluster.endpoints[(await cluster.untilLeader()) - 1]!;
     const proxy = await TcpProxy.start(leader);
     await using cutOff = createClient({ endpoints: [proxy.address], discover: false });
@@ -99,17 +103,21 @@ describe('a session', () => {
   });
 });
 
-it('a session and its ephemeral znodes survive the death of its server and of the leader', async () => {
-  await using own = await Cluster.start(3);
-  await using holder = createClient({ endpoints: own.endpoints });
-  await using session = await holder.session({ timeoutMs: 8_000 });
-  await session.create('/kept', 'x', { mode: 'ephemeral' });
-  await own.kill([await own.untilLeader()]);
-  await session.set('/kept', 'y', { timeoutMs: 15_000 });
-  expect((await session.get('/kept')).stat.ephemeralOwner).toBe(session.id);
-  await until(() => session.state === 'connected');
-  expect(session.signal.aborted).toBe(false);
-});
+it(
+  'a session and its ephemeral znodes survive the death of its server and of the leader',
+  { tags: 'slow' },
+  async () => {
+    await using own = await Cluster.start(3);
+    await using holder = createClient({ endpoints: own.endpoints });
+    await using session = await holder.session({ timeoutMs: 8_000 });
+    await session.create('/kept', 'x', { mode: 'ephemeral' });
+    await own.kill([await own.untilLeader()]);
+    await session.set('/kept', 'y', { timeoutMs: 15_000 });
+    expect((await session.get('/kept')).stat.ephemeralOwner).toBe(session.id);
+    await until(() => session.state === 'connected');
+    expect(session.signal.aborted).toBe(false);
+  },
+);
 
 describe('client calls', () => {
   it('a client creates, counts, limits and deletes a subtree', async () => {

@@ -132,45 +132,53 @@ describe('a watch', () => {
     expect((await watcher.get('/')).stat).toBeDefined();
   });
 
-  it('a client that only watches detects a silently dead connection and reconnects', async ({ onTestFinished }) => {
-    const defaults = { ...IDLE_DELAYS };
-    onTestFinished(() => void Object.assign(IDLE_DELAYS, defaults));
-    Object.assign(IDLE_DELAYS, { quietMs: 200, patienceMs: 1_000 });
-    await using proxy = await TcpProxy.start(cluster.endpoints[0]!);
-    await using listener = createClient({ endpoints: [proxy.address], discover: false });
-    await client.create('/silent');
-    // Do a linearizable read first. Otherwise a lagging server would report the creation of the
-    // znode to the watch.
-    await listener.get('/silent');
-    const told: string[] = [];
-    const watch = listener.watch('/silent', { data: true });
-    const over = watch.forEach((event) => void told.push(textOf(event)));
-    await watch.ready();
-    proxy.fallSilent();
-    await client.set('/silent', 'heard');
+  it(
+    'a client that only watches detects a silently dead connection and reconnects',
+    { tags: 'slow' },
+    async ({ onTestFinished }) => {
+      const defaults = { ...IDLE_DELAYS };
+      onTestFinished(() => void Object.assign(IDLE_DELAYS, defaults));
+      Object.assign(IDLE_DELAYS, { quietMs: 200, patienceMs: 1_000 });
+      await using proxy = await TcpProxy.start(cluster.endpoints[0]!);
+      await using listener = createClient({ endpoints: [proxy.address], discover: false });
+      await client.create('/silent');
+      // Do a linearizable read first. Otherwise a lagging server would report the creation of the
+      // znode to the watch.
+      await listener.get('/silent');
+      const told: string[] = [];
+      const watch = listener.watch('/silent', { data: true });
+      const over = watch.forEach((event) => void told.push(textOf(event)));
+      await watch.ready();
+      proxy.fallSilent();
+      await client.set('/silent', 'heard');
 
-    await until(() => told.length > 0);
-    expect(told).toEqual(['heard']);
-    await listener.close();
-    expect((await failure(over)).code).toBe('CLIENT_CLOSED');
-  });
+      await until(() => told.length > 0);
+      expect(told).toEqual(['heard']);
+      await listener.close();
+      expect((await failure(over)).code).toBe('CLIENT_CLOSED');
+    },
+  );
 
-  it("a watch's ready() times out if no server is reachable, but a watch that is being consumed keeps retrying", async () => {
-    const address = `127.0.0.1:${await freePort()}`;
-    await using alone = createClient({ endpoints: [address], discover: false, timeoutMs: 300 });
-    const late = alone.watch('/nobody');
-    const error = await failure(late.ready());
-    expect(error).toMatchObject({ code: 'CONNECTION_LOSS', outcome: 'rejected', path: '/nobody' });
-    expect(error.message).toContain(address);
-    await expect(late.forEach(() => undefined)).rejects.toBe(error);
-    const patient = alone.watch('/nobody');
-    const events = patient[Symbol.asyncIterator]();
-    const next = events.next();
-    expect((await failure(patient.ready({ timeoutMs: 100 }))).code).toBe('CONNECTION_LOSS');
-    expect((await failure(alone.mirror('/nobody'))).code).toBe('CONNECTION_LOSS');
-    await alone.close();
-    expect(await next).toEqual({ value: undefined, done: true });
-  });
+  it(
+    "a watch's ready() times out if no server is reachable, but a watch that is being consumed keeps retrying",
+    { tags: 'slow' },
+    async () => {
+      const address = `127.0.0.1:${await freePort()}`;
+      await using alone = createClient({ endpoints: [address], discover: false, timeoutMs: 300 });
+      const late = alone.watch('/nobody');
+      const error = await failure(late.ready());
+      expect(error).toMatchObject({ code: 'CONNECTION_LOSS', outcome: 'rejected', path: '/nobody' });
+      expect(error.message).toContain(address);
+      await expect(late.forEach(() => undefined)).rejects.toBe(error);
+      const patient = alone.watch('/nobody');
+      const events = patient[Symbol.asyncIterator]();
+      const next = events.next();
+      expect((await failure(patient.ready({ timeoutMs: 100 }))).code).toBe('CONNECTION_LOSS');
+      expect((await failure(alone.mirror('/nobody'))).code).toBe('CONNECTION_LOSS');
+      await alone.close();
+      expect(await next).toEqual({ value: undefined, done: true });
+    },
+  );
 
   it('a slow watch consumer with a small buffer loses no events', { tags: 'slow' }, async () => {
     await client.create('/slow', '0');

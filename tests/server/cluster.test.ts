@@ -24,39 +24,43 @@ function clientsOf(cleanup: Cleanup, cluster: Cluster, id: number): Clients {
 }
 
 describe('three servers in one process', () => {
-  it('every server accepts every request, and its reads reflect the writes made through it', async () => {
-    await using cleanup = new Cleanup();
-    const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
-    const leaderId = await cluster.untilLeader();
-    for (const id of [1, 2, 3]) {
-      const { znodes, register } = clientsOf(cleanup, cluster, id);
-      for (let round = 0; round < 20; round += 1) {
-        const path = `/from-${id}-${round}`;
-        const created = await znodes.create({ path, data: bytes(path) });
-        expect(created.header).toMatchObject({ serverId: id, leaderId, epoch: 1 });
-        // A local read needs no quorum. It sees the write, because a server applies a write before
-        // it responds.
-        const local = await znodes.get({ path, read: { consistency: Consistency.LOCAL } });
-        expect(local.data).toEqual(bytes(path));
-        expect(local.header!.zxid).toBeGreaterThanOrEqual(created.header!.zxid);
+  it(
+    'every server accepts every request, and its reads reflect the writes made through it',
+    { tags: 'slow' },
+    async () => {
+      await using cleanup = new Cleanup();
+      const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
+      const leaderId = await cluster.untilLeader();
+      for (const id of [1, 2, 3]) {
+        const { znodes, register } = clientsOf(cleanup, cluster, id);
+        for (let round = 0; round < 20; round += 1) {
+          const path = `/from-${id}-${round}`;
+          const created = await znodes.create({ path, data: bytes(path) });
+          expect(created.header).toMatchObject({ serverId: id, leaderId, epoch: 1 });
+          // A local read needs no quorum. It sees the write, because a server applies a write
+          // before it responds.
+          const local = await znodes.get({ path, read: { consistency: Consistency.LOCAL } });
+          expect(local.data).toEqual(bytes(path));
+          expect(local.header!.zxid).toBeGreaterThanOrEqual(created.header!.zxid);
+        }
+        await register.write({ value: bytes(`from ${id}`) });
+        const guess = await register.guess({ value: bytes(`from ${id}`) });
+        expect(guess).toMatchObject({ matched: true, leaderId, version: id });
+        const next = clientsOf(cleanup, cluster, (id % 3) + 1);
+        // Reads are linearizable by default, so another server returns the new value immediately.
+        expect((await next.register.read({})).value).toEqual(bytes(`from ${id}`));
+        expect(
+          (
+            await next.znodes.get({
+              path: `/from-${id}-19`,
+              read: { consistency: Consistency.LOCAL, atLeastZxid: guess.header!.zxid },
+            })
+          ).data,
+        ).toEqual(bytes(`/from-${id}-19`));
       }
-      await register.write({ value: bytes(`from ${id}`) });
-      const guess = await register.guess({ value: bytes(`from ${id}`) });
-      expect(guess).toMatchObject({ matched: true, leaderId, version: id });
-      const next = clientsOf(cleanup, cluster, (id % 3) + 1);
-      // Reads are linearizable by default, so another server returns the new value immediately.
-      expect((await next.register.read({})).value).toEqual(bytes(`from ${id}`));
-      expect(
-        (
-          await next.znodes.get({
-            path: `/from-${id}-19`,
-            read: { consistency: Consistency.LOCAL, atLeastZxid: guess.header!.zxid },
-          })
-        ).data,
-      ).toEqual(bytes(`/from-${id}-19`));
-    }
-    await cluster.untilConverged();
-  });
+      await cluster.untilConverged();
+    },
+  );
 
   it('the servers report equal state digests at common zxids while writes continue', { tags: 'slow' }, async () => {
     await using cleanup = new Cleanup();
@@ -120,7 +124,7 @@ describe('three servers in one process', () => {
     ).toEqual(bytes('after'));
   });
 
-  it('a leader that is stopped gracefully transfers leadership, and no write fails', async () => {
+  it('a leader that is stopped gracefully transfers leadership, and no write fails', { tags: 'slow' }, async () => {
     await using cleanup = new Cleanup();
     const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
     const old = await cluster.leader();
@@ -172,27 +176,31 @@ describe('the last running server of three', () => {
     return { ...clientsOf(cleanup, cluster, 1), id: 1 };
   }
 
-  it('a server without a quorum fails writes and linearizable reads before the deadline, and serves local reads', async () => {
-    await using cleanup = new Cleanup();
-    const { register, znodes, cluster } = await loneServer(cleanup);
-    const calls: Record<string, (timeoutMs: number) => Promise<unknown>> = {
-      write: (timeoutMs) => register.write({ value: bytes('x') }, { timeoutMs }),
-      named: (timeoutMs) =>
-        register.write({ value: bytes('x'), writeId: { clientId: 'c', requestId: 1n } }, { timeoutMs }),
-      read: (timeoutMs) => register.read({}, { timeoutMs }),
-      get: (timeoutMs) => znodes.get({ path: '/' }, { timeoutMs }),
-    };
-    for (const [name, call] of Object.entries(calls)) {
-      // The request must fail when the leader grace period ends. If the server waited for the long
-      // deadline, the test would hang.
-      for (const timeoutMs of [5_000, NEVER_MS]) {
-        const detail = await detailOf(call(timeoutMs));
-        expect(detail, name).toMatchObject({ code: 'NO_QUORUM', outcome: Outcome.REJECTED, retryable: true });
+  it(
+    'a server without a quorum fails writes and linearizable reads before the deadline, and serves local reads',
+    { tags: 'slow' },
+    async () => {
+      await using cleanup = new Cleanup();
+      const { register, znodes, cluster } = await loneServer(cleanup);
+      const calls: Record<string, (timeoutMs: number) => Promise<unknown>> = {
+        write: (timeoutMs) => register.write({ value: bytes('x') }, { timeoutMs }),
+        named: (timeoutMs) =>
+          register.write({ value: bytes('x'), writeId: { clientId: 'c', requestId: 1n } }, { timeoutMs }),
+        read: (timeoutMs) => register.read({}, { timeoutMs }),
+        get: (timeoutMs) => znodes.get({ path: '/' }, { timeoutMs }),
+      };
+      for (const [name, call] of Object.entries(calls)) {
+        // The request must fail when the leader grace period ends. If the server waited for the
+        // long deadline, the test would hang.
+        for (const timeoutMs of [5_000, NEVER_MS]) {
+          const detail = await detailOf(call(timeoutMs));
+          expect(detail, name).toMatchObject({ code: 'NO_QUORUM', outcome: Outcome.REJECTED, retryable: true });
+        }
       }
-    }
-    const local = await register.read({ read: { consistency: Consistency.LOCAL } });
-    expect(local.value).toEqual(bytes('kept'));
-    expect(local.header).toMatchObject({ leaderId: 0 });
-    expect(await cluster.status({})).toMatchObject({ serving: false, leaderId: 0 });
-  });
+      const local = await register.read({ read: { consistency: Consistency.LOCAL } });
+      expect(local.value).toEqual(bytes('kept'));
+      expect(local.header).toMatchObject({ leaderId: 0 });
+      expect(await cluster.status({})).toMatchObject({ serving: false, leaderId: 0 });
+    },
+  );
 });

@@ -52,60 +52,52 @@ describe.concurrent('znodes that are deleted automatically', () => {
     expect(await isThere(znodes, '/used')).toBe(true);
   });
 
-  it(
-    'a container is deleted after it has been empty for emptyContainerMs, unless it is used again',
-    { tags: 'slow' },
-    async () => {
-      await using cleanup = new Cleanup();
-      const emptyContainerMs = 3_000;
-      const cluster = await startCluster(cleanup, 3, { timing: { ...WAIT_FOR_LEADER, emptyContainerMs } });
-      const leaderId = await cluster.untilLeader();
-      const kept = [...cluster.servers.keys()].find((id) => id !== leaderId)!;
-      const znodes = createClient(ZnodeService, connectTo(cleanup, cluster.url(kept)));
-      const use = async (path: string): Promise<void> => {
-        await znodes.create({ path: `${path}/child` });
-        await znodes.delete({ path: `${path}/child` });
-      };
-      for (const path of ['/busy', '/idle']) await znodes.create({ path, mode: CreateMode.CONTAINER });
-      const idleMs = performance.now();
-      await use('/idle');
-      // The next leader must know since when the container has been empty.
-      await cluster.stop([leaderId]);
-      await until('the one to go that nobody uses', async () => {
-        await use('/busy');
-        return !(await isThere(znodes, '/idle'));
-      });
-      expect(performance.now() - idleMs).toBeGreaterThanOrEqual(emptyContainerMs - 1);
-      expect(await isThere(znodes, '/busy')).toBe(true);
-      await until('the other one to go', async () => !(await isThere(znodes, '/busy')));
-    },
-  );
+  it('a container is deleted after it has been empty for emptyContainerMs, unless it is used again', async () => {
+    await using cleanup = new Cleanup();
+    const emptyContainerMs = 3_000;
+    const cluster = await startCluster(cleanup, 3, { timing: { ...WAIT_FOR_LEADER, emptyContainerMs } });
+    const leaderId = await cluster.untilLeader();
+    const kept = [...cluster.servers.keys()].find((id) => id !== leaderId)!;
+    const znodes = createClient(ZnodeService, connectTo(cleanup, cluster.url(kept)));
+    const use = async (path: string): Promise<void> => {
+      await znodes.create({ path: `${path}/child` });
+      await znodes.delete({ path: `${path}/child` });
+    };
+    for (const path of ['/busy', '/idle']) await znodes.create({ path, mode: CreateMode.CONTAINER });
+    const idleMs = performance.now();
+    await use('/idle');
+    // The next leader must know since when the container has been empty.
+    await cluster.stop([leaderId]);
+    await until('the one to go that nobody uses', async () => {
+      await use('/busy');
+      return !(await isThere(znodes, '/idle'));
+    });
+    expect(performance.now() - idleMs).toBeGreaterThanOrEqual(emptyContainerMs - 1);
+    expect(await isThere(znodes, '/busy')).toBe(true);
+    await until('the other one to go', async () => !(await isThere(znodes, '/busy')));
+  });
 
-  it(
-    'a childless TTL znode is deleted if it is not set within its TTL, even across a leader change',
-    { tags: 'slow' },
-    async () => {
-      await using cleanup = new Cleanup();
-      const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
-      const leaderId = await cluster.untilLeader();
-      const kept = [...cluster.servers.keys()].find((id) => id !== leaderId)!;
-      const znodes = createClient(ZnodeService, connectTo(cleanup, cluster.url(kept)));
-      await znodes.create({ path: '/short', mode: CreateMode.TTL, ttlMs: 500n });
-      // In one transaction, so that the parent cannot expire before it has a child.
-      const parent = [{ path: '/parent', mode: CreateMode.TTL, ttlMs: 500n }, { path: '/parent/child' }];
-      await znodes.transact({ then: parent.map((value) => ({ kind: { case: 'create', value } })) });
-      const numbered = await znodes.create({ path: '/n-', mode: CreateMode.TTL_SEQUENTIAL, ttlMs: 6_000n });
-      expect(numbered.stat?.ephemeralOwner).toBe(0n);
-      await until('the short one to go', async () => !(await isThere(znodes, '/short')));
-      expect(await isThere(znodes, '/parent')).toBe(true);
-      expect(await isThere(znodes, numbered.path)).toBe(true);
-      await cluster.kill([leaderId]);
-      await cluster.leader();
-      await until('the other to go under the next leader', async () => !(await isThere(znodes, numbered.path)));
-      await znodes.delete({ path: '/parent/child' });
-      await until('the parent to go', async () => !(await isThere(znodes, '/parent')));
-    },
-  );
+  it('a childless TTL znode is deleted if it is not set within its TTL, even across a leader change', async () => {
+    await using cleanup = new Cleanup();
+    const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
+    const leaderId = await cluster.untilLeader();
+    const kept = [...cluster.servers.keys()].find((id) => id !== leaderId)!;
+    const znodes = createClient(ZnodeService, connectTo(cleanup, cluster.url(kept)));
+    await znodes.create({ path: '/short', mode: CreateMode.TTL, ttlMs: 500n });
+    // In one transaction, so that the parent cannot expire before it has a child.
+    const parent = [{ path: '/parent', mode: CreateMode.TTL, ttlMs: 500n }, { path: '/parent/child' }];
+    await znodes.transact({ then: parent.map((value) => ({ kind: { case: 'create', value } })) });
+    const numbered = await znodes.create({ path: '/n-', mode: CreateMode.TTL_SEQUENTIAL, ttlMs: 6_000n });
+    expect(numbered.stat?.ephemeralOwner).toBe(0n);
+    await until('the short one to go', async () => !(await isThere(znodes, '/short')));
+    expect(await isThere(znodes, '/parent')).toBe(true);
+    expect(await isThere(znodes, numbered.path)).toBe(true);
+    await cluster.kill([leaderId]);
+    await cluster.leader();
+    await until('the other to go under the next leader', async () => !(await isThere(znodes, numbered.path)));
+    await znodes.delete({ path: '/parent/child' });
+    await until('the parent to go', async () => !(await isThere(znodes, '/parent')));
+  });
 });
 
 describe.concurrent('the wall clocks of servers', () => {
@@ -130,26 +122,22 @@ describe.concurrent('the wall clocks of servers', () => {
     expect(await isThere(znodes, '/week')).toBe(true);
   });
 
-  it(
-    'no TTL expires early when leadership moves to a server whose wall clock is a month ahead',
-    { tags: 'slow' },
-    async () => {
-      await using cleanup = new Cleanup();
-      const cluster = await planCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
-      for (const id of cluster.ids)
-        await cluster.start(id, { dependencies: new WallClock(id * 30 * DAY_MS).dependencies });
-      await cluster.untilUp();
-      const first = await cluster.untilLeader();
-      const kept = cluster.ids.find((id) => id !== first)!;
-      const znodes = createClient(ZnodeService, connectTo(cleanup, cluster.url(kept)));
-      await znodes.create({ path: '/week', mode: CreateMode.TTL, ttlMs: BigInt(7 * DAY_MS) });
-      await znodes.create({ path: '/soon', mode: CreateMode.TTL, ttlMs: 2_000n });
-      await cluster.kill([first]);
-      await cluster.untilLeader();
-      await until('the short one to go', async () => !(await isThere(znodes, '/soon')));
-      expect(await isThere(znodes, '/week')).toBe(true);
-    },
-  );
+  it('no TTL expires early when leadership moves to a server whose wall clock is a month ahead', async () => {
+    await using cleanup = new Cleanup();
+    const cluster = await planCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
+    for (const id of cluster.ids)
+      await cluster.start(id, { dependencies: new WallClock(id * 30 * DAY_MS).dependencies });
+    await cluster.untilUp();
+    const first = await cluster.untilLeader();
+    const kept = cluster.ids.find((id) => id !== first)!;
+    const znodes = createClient(ZnodeService, connectTo(cleanup, cluster.url(kept)));
+    await znodes.create({ path: '/week', mode: CreateMode.TTL, ttlMs: BigInt(7 * DAY_MS) });
+    await znodes.create({ path: '/soon', mode: CreateMode.TTL, ttlMs: 2_000n });
+    await cluster.kill([first]);
+    await cluster.untilLeader();
+    await until('the short one to go', async () => !(await isThere(znodes, '/soon')));
+    expect(await isThere(znodes, '/week')).toBe(true);
+  });
 });
 
 describe('coordination writes and reads as unary calls', () => {

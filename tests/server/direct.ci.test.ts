@@ -187,27 +187,23 @@ describe("a direct connection (zkl's own frames, without HTTP/2)", () => {
     expect(idle.ends).toHaveLength(1);
   });
 
-  it(
-    'a direct connection applies backpressure to a client that does not read, and resumes when it does',
-    { tags: 'variant' },
-    async () => {
-      await using cleanup = new Cleanup();
-      const { port } = await served(cleanup);
-      const writer = clientOf(cleanup, port);
-      await writer.create('/big', new Uint8Array(500_000));
-      const slow = new RawClient(port, cleanup);
-      await once(slow.socket, 'connect');
-      slow.socket.pause();
-      const ids = Array.from({ length: 200 }, (_, index) => index + 1);
-      slow.say(CALL_MAGIC, ...ids.flatMap((id) => slow.call(id, ZnodeService.method.get, { path: '/big' })));
-      // Other clients are served while this one is blocked.
-      for (let time = 0; time < 20; time += 1) await writer.set('/big', new Uint8Array(500_000));
-      expect(slow.ends.length).toBe(0);
-      slow.socket.resume();
-      await until('all the answers', () => slow.ends.length === ids.length);
-      expect(slow.messages.filter(({ bytes }) => bytes.byteLength > 500_000)).toHaveLength(ids.length);
-    },
-  );
+  it('a direct connection applies backpressure to a client that does not read, and resumes when it does', async () => {
+    await using cleanup = new Cleanup();
+    const { port } = await served(cleanup);
+    const writer = clientOf(cleanup, port);
+    await writer.create('/big', new Uint8Array(500_000));
+    const slow = new RawClient(port, cleanup);
+    await once(slow.socket, 'connect');
+    slow.socket.pause();
+    const ids = Array.from({ length: 200 }, (_, index) => index + 1);
+    slow.say(CALL_MAGIC, ...ids.flatMap((id) => slow.call(id, ZnodeService.method.get, { path: '/big' })));
+    // Other clients are served while this one is blocked.
+    for (let time = 0; time < 20; time += 1) await writer.set('/big', new Uint8Array(500_000));
+    expect(slow.ends.length).toBe(0);
+    slow.socket.resume();
+    await until('all the answers', () => slow.ends.length === ids.length);
+    expect(slow.messages.filter(({ bytes }) => bytes.byteLength > 500_000)).toHaveLength(ids.length);
+  });
 });
 
 describe('the SDK', () => {

@@ -46,27 +46,23 @@ function isListening(cluster: Cluster, id: number): Promise<boolean> {
 }
 
 describe.concurrent('servers with data from different clusters', () => {
-  it(
-    'a server whose data directory predates a re-creation of the cluster does not join',
-    { tags: 'variant' },
-    async () => {
-      await using cleanup = new Cleanup();
-      const cluster = await planCluster(cleanup, 3, quickExit());
-      await cluster.serve([1, 2, 3]);
-      await write(cluster, '/old');
-      await cluster.untilConverged([1, 2, 3]);
-      await cluster.stop([1, 2, 3]);
-      await cluster.wipe([1, 2]);
-      await cluster.serve([1, 2]);
-      await write(cluster, '/new');
-      const end = await exitOf(cluster, 3);
-      expect(end).toMatchObject({ code: 'CONFIGURATION' });
-      expect(String(end)).toMatch(/cluster UUID [0-9a-f]{8} up to .*"zkl-server restore".*wrong data with an empty/);
-      await cluster.wipe([3]);
-      await cluster.serve([3]);
-      await cluster.untilConverged([1, 2, 3]);
-    },
-  );
+  it('a server whose data directory predates a re-creation of the cluster does not join', async () => {
+    await using cleanup = new Cleanup();
+    const cluster = await planCluster(cleanup, 3, quickExit());
+    await cluster.serve([1, 2, 3]);
+    await write(cluster, '/old');
+    await cluster.untilConverged([1, 2, 3]);
+    await cluster.stop([1, 2, 3]);
+    await cluster.wipe([1, 2]);
+    await cluster.serve([1, 2]);
+    await write(cluster, '/new');
+    const end = await exitOf(cluster, 3);
+    expect(end).toMatchObject({ code: 'CONFIGURATION' });
+    expect(String(end)).toMatch(/cluster UUID [0-9a-f]{8} up to .*"zkl-server restore".*wrong data with an empty/);
+    await cluster.wipe([3]);
+    await cluster.serve([3]);
+    await cluster.untilConverged([1, 2, 3]);
+  });
 
   it('a server started from an older copy of its data directory is detected and repaired', async () => {
     await using cleanup = new Cleanup();
@@ -87,135 +83,115 @@ describe.concurrent('servers with data from different clusters', () => {
     expect(cluster.log.events('log_repaired', 3)).not.toEqual([]);
   });
 
-  it(
-    'servers with empty disks do not create a new cluster while another server is still reading its log',
-    { tags: 'variant' },
-    async () => {
-      await using cleanup = new Cleanup();
-      const cluster = await planCluster(cleanup, 3, quickExit());
-      await cluster.serve([1, 2, 3]);
-      await write(cluster, '/a');
-      await cluster.untilConverged([1, 2, 3]);
-      await cluster.stop([1, 2, 3]);
-      await copy(cluster, 3, 'copy');
-      await cluster.wipe([2, 3]);
-      let read = (): void => undefined;
-      const slow = startSlowly(cluster, 1, new Promise((resolve) => (read = resolve)));
-      await until('its port', () => isListening(cluster, 1));
-      const others = [2, 3].map((id) => cluster.start(id));
-      await cluster.log.untilLoggedBy('waits_for_data', 2, 3);
-      read();
-      await Promise.all([slow, ...others]);
-      // One server with data and two without are not a quorum, so restore the disk of server 3.
-      await cluster.stop([3]);
-      await copy(cluster, 'copy', 3);
-      await cluster.serve([3]);
-      await cluster.untilConverged([1, 2, 3]);
-      await using client = createClient({ endpoints: Object.values(cluster.members) });
-      expect(await client.exists('/a')).toBeTruthy();
-    },
-  );
+  it('servers with empty disks do not create a new cluster while another server is still reading its log', async () => {
+    await using cleanup = new Cleanup();
+    const cluster = await planCluster(cleanup, 3, quickExit());
+    await cluster.serve([1, 2, 3]);
+    await write(cluster, '/a');
+    await cluster.untilConverged([1, 2, 3]);
+    await cluster.stop([1, 2, 3]);
+    await copy(cluster, 3, 'copy');
+    await cluster.wipe([2, 3]);
+    let read = (): void => undefined;
+    const slow = startSlowly(cluster, 1, new Promise((resolve) => (read = resolve)));
+    await until('its port', () => isListening(cluster, 1));
+    const others = [2, 3].map((id) => cluster.start(id));
+    await cluster.log.untilLoggedBy('waits_for_data', 2, 3);
+    read();
+    await Promise.all([slow, ...others]);
+    // One server with data and two without are not a quorum, so restore the disk of server 3.
+    await cluster.stop([3]);
+    await copy(cluster, 'copy', 3);
+    await cluster.serve([3]);
+    await cluster.untilConverged([1, 2, 3]);
+    await using client = createClient({ endpoints: Object.values(cluster.members) });
+    expect(await client.exists('/a')).toBeTruthy();
+  });
 
-  it(
-    'a server exits instead of joining if the same epoch was started twice with different writes',
-    { tags: 'variant' },
-    async () => {
-      await using cleanup = new Cleanup();
-      const cluster = await planCluster(cleanup, 3, quickExit());
-      await cluster.serve([1, 2, 3]);
-      await write(cluster, '/a');
-      await cluster.untilConverged([1, 2, 3]);
-      await cluster.stop([1, 2, 3]);
-      await copy(cluster, 1, 'copy');
-      await cluster.serve([1, 2]);
-      await write(cluster, '/one');
-      await cluster.stop([1, 2]);
-      // Roll server 1 back while no running server knows about the last epoch.
-      await copy(cluster, 'copy', 1);
-      await cluster.serve([1, 3]);
-      await write(cluster, '/other');
-      const end = await exitOf(cluster, 2);
-      expect(end).toMatchObject({ code: 'CONFIGURATION' });
-      expect(String(end)).toMatch(/epoch \d+ was started twice.*Keep both data directories/);
-    },
-  );
+  it('a server exits instead of joining if the same epoch was started twice with different writes', async () => {
+    await using cleanup = new Cleanup();
+    const cluster = await planCluster(cleanup, 3, quickExit());
+    await cluster.serve([1, 2, 3]);
+    await write(cluster, '/a');
+    await cluster.untilConverged([1, 2, 3]);
+    await cluster.stop([1, 2, 3]);
+    await copy(cluster, 1, 'copy');
+    await cluster.serve([1, 2]);
+    await write(cluster, '/one');
+    await cluster.stop([1, 2]);
+    // Roll server 1 back while no running server knows about the last epoch.
+    await copy(cluster, 'copy', 1);
+    await cluster.serve([1, 3]);
+    await write(cluster, '/other');
+    const end = await exitOf(cluster, 2);
+    expect(end).toMatchObject({ code: 'CONFIGURATION' });
+    expect(String(end)).toMatch(/epoch \d+ was started twice.*Keep both data directories/);
+  });
 });
 
 describe.concurrent('new servers', () => {
-  it(
-    'new servers with different member lists form no cluster, even across restarts, until the lists match',
-    { tags: 'variant' },
-    async () => {
-      await using cleanup = new Cleanup();
-      const cluster = await planCluster(cleanup, 5, quickExit());
-      const members = Object.fromEntries([1, 2, 3].map((id) => [id, cluster.members[id]!]));
-      await Promise.all([1, 2].map((id) => cluster.start(id, { members })));
-      await cluster.stop([2]);
-      await cluster.start(3);
-      await cluster.log.untilLoggedBy('begins_nothing', 1);
-      await cluster.stop([3]);
-      await cluster.start(2, { members });
-      await cluster.log.untilLoggedBy('peer_refused', 1);
-      await cluster.stop([1]);
-      // The server remembers the conflicting member list after a restart.
-      cluster.log.clear();
-      await cluster.start(1, { members });
-      await cluster.log.untilLoggedBy('peer_refused', 1);
-      expect(cluster.log.events('serving')).toEqual([]);
-      await cluster.start(3, { members });
-      await cluster.log.untilLoggedBy('serving', 1, 2, 3);
-    },
-  );
+  it('new servers with different member lists form no cluster, even across restarts, until the lists match', async () => {
+    await using cleanup = new Cleanup();
+    const cluster = await planCluster(cleanup, 5, quickExit());
+    const members = Object.fromEntries([1, 2, 3].map((id) => [id, cluster.members[id]!]));
+    await Promise.all([1, 2].map((id) => cluster.start(id, { members })));
+    await cluster.stop([2]);
+    await cluster.start(3);
+    await cluster.log.untilLoggedBy('begins_nothing', 1);
+    await cluster.stop([3]);
+    await cluster.start(2, { members });
+    await cluster.log.untilLoggedBy('peer_refused', 1);
+    await cluster.stop([1]);
+    // The server remembers the conflicting member list after a restart.
+    cluster.log.clear();
+    await cluster.start(1, { members });
+    await cluster.log.untilLoggedBy('peer_refused', 1);
+    expect(cluster.log.events('serving')).toEqual([]);
+    await cluster.start(3, { members });
+    await cluster.log.untilLoggedBy('serving', 1, 2, 3);
+  });
 
-  it(
-    'a new standalone server serves nothing and exits if a running cluster lists it as a member',
-    { tags: 'variant' },
-    async () => {
-      await using cleanup = new Cleanup();
-      const cluster = await planCluster(cleanup, 3, quickExit());
-      await cluster.serve([1, 2]);
-      const held = quickExit(NEVER_MS);
-      const alone = await cluster.start(3, { ...held, members: { 3: cluster.members[3]! } });
-      await cluster.log.untilLoggedBy('claimed', 3);
-      await using client = createClient({ endpoints: [cluster.members[3]!], timeoutMs: 1_000, discover: false });
-      // On a busy machine a call may time out before it has any response.
-      await expect
-        .poll(() => client.create('/lock', '').catch(String), { timeout: PATIENCE_MS })
-        .toMatch(/a cluster with the members 1, 2, 3 lists it as a member/);
-      expect(alone.status().serving).toBe(false);
-      held.dependencies.bounds.identity.exitAfterMs = 500;
-      expect(await alone.failed).toMatchObject({ code: 'CONFIGURATION' });
-      await write(cluster, '/a');
-    },
-  );
+  it('a new standalone server serves nothing and exits if a running cluster lists it as a member', async () => {
+    await using cleanup = new Cleanup();
+    const cluster = await planCluster(cleanup, 3, quickExit());
+    await cluster.serve([1, 2]);
+    const held = quickExit(NEVER_MS);
+    const alone = await cluster.start(3, { ...held, members: { 3: cluster.members[3]! } });
+    await cluster.log.untilLoggedBy('claimed', 3);
+    await using client = createClient({ endpoints: [cluster.members[3]!], timeoutMs: 1_000, discover: false });
+    // On a busy machine a call may time out before it has any response.
+    await expect
+      .poll(() => client.create('/lock', '').catch(String), { timeout: PATIENCE_MS })
+      .toMatch(/a cluster with the members 1, 2, 3 lists it as a member/);
+    expect(alone.status().serving).toBe(false);
+    held.dependencies.bounds.identity.exitAfterMs = 500;
+    expect(await alone.failed).toMatchObject({ code: 'CONFIGURATION' });
+    await write(cluster, '/a');
+  });
 
-  it(
-    'empty servers that have seen a peer with data form no new cluster after that peer stops',
-    { tags: 'variant' },
-    async () => {
-      await using cleanup = new Cleanup();
-      const cluster = await planCluster(cleanup, 3, quickExit());
-      await cluster.serve([1, 2, 3]);
-      await write(cluster, '/a');
-      await cluster.untilConverged([1, 2, 3]);
-      await cluster.stop([1, 2, 3]);
-      await cluster.wipe([1, 2]);
-      cluster.log.clear();
-      await Promise.all([1, 2, 3].map((id) => cluster.start(id)));
-      await cluster.log.untilLoggedBy('begins_nothing', 1, 2);
-      await cluster.stop([1, 2, 3]);
-      await Promise.all([1, 2].map((id) => cluster.start(id)));
-      await until('they refuse each other', () => cluster.log.events('peer_refused').length > 0);
-      expect(cluster.log.events('serving')).toEqual([]);
-      // Follow the documented recovery for when two of three servers have lost their data.
-      await cluster.stop([1, 2]);
-      await cluster.wipe([1]);
-      await Promise.all([cluster.start(3), cluster.start(1, { initialClusterState: 'always' })]);
-      await cluster.log.untilLoggedBy('serving', 1, 3);
-      await cluster.start(2);
-      await cluster.untilConverged([1, 2, 3]);
-    },
-  );
+  it('empty servers that have seen a peer with data form no new cluster after that peer stops', async () => {
+    await using cleanup = new Cleanup();
+    const cluster = await planCluster(cleanup, 3, quickExit());
+    await cluster.serve([1, 2, 3]);
+    await write(cluster, '/a');
+    await cluster.untilConverged([1, 2, 3]);
+    await cluster.stop([1, 2, 3]);
+    await cluster.wipe([1, 2]);
+    cluster.log.clear();
+    await Promise.all([1, 2, 3].map((id) => cluster.start(id)));
+    await cluster.log.untilLoggedBy('begins_nothing', 1, 2);
+    await cluster.stop([1, 2, 3]);
+    await Promise.all([1, 2].map((id) => cluster.start(id)));
+    await until('they refuse each other', () => cluster.log.events('peer_refused').length > 0);
+    expect(cluster.log.events('serving')).toEqual([]);
+    // Follow the documented recovery for when two of three servers have lost their data.
+    await cluster.stop([1, 2]);
+    await cluster.wipe([1]);
+    await Promise.all([cluster.start(3), cluster.start(1, { initialClusterState: 'always' })]);
+    await cluster.log.untilLoggedBy('serving', 1, 3);
+    await cluster.start(2);
+    await cluster.untilConverged([1, 2, 3]);
+  });
 });
 
 describe.concurrent('empty servers that start before the server with data', () => {
@@ -239,7 +215,7 @@ describe.concurrent('empty servers that start before the server with data', () =
 });
 
 describe.concurrent('servers with conflicting configurations', () => {
-  it('a server keeps running when another cluster lists its address by mistake', { tags: 'variant' }, async () => {
+  it('a server keeps running when another cluster lists its address by mistake', async () => {
     await using cleanup = new Cleanup();
     const [cluster, other] = [await planCluster(cleanup, 3, quickExit()), await planCluster(cleanup, 3, quickExit())];
     await cluster.serve([1, 2, 3]);
@@ -279,7 +255,6 @@ describe.concurrent('servers with conflicting configurations', () => {
     { first: [1, 2], list: [1, 2, 3], late: 3, other: [1, 2, 3, 4, 5] },
   ])(
     'a server with member list $other cannot join servers $first, which have the list $list',
-    { tags: 'variant' },
     async ({ first, list, late, other }) => {
       await using cleanup = new Cleanup();
       const cluster = await planCluster(cleanup, 5, quickExit());

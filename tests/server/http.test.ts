@@ -127,7 +127,7 @@ describe('malformed HTTP requests', () => {
     ['comparisons', { path: '/', exists: true }],
     ['then', { exists: { path: '/' } }],
     ['otherwise', { exists: { path: '/' } }],
-  ])('the error for too many items in %s names the exact limit', { tags: 'variant' }, async (list, item) => {
+  ])('the error for too many items in %s names the exact limit', { tags: 'slow' }, async (list, item) => {
     const transact = (length: number) =>
       post('/zkl.v1.ZnodeService/Transact', JSON.stringify({ [list]: Array.from({ length }, () => item) }));
     expect((await transact(1_024)).status).toBe(200);

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { Code, createClient } from '@connectrpc/connect';
 import { acquireLease, releaseLease, renewLease, withLock, type Client } from '@zkl/client-sdk';
 import { Inspector } from '@zkl/client-sdk/inspect';
-import { firstInQuickTier } from '@zkl/dev-tools/quick-tier';
+import { sample } from '@zkl/dev-tools/sample';
 import { LockService } from '@zkl/protocol';
 import { afterAll, assert, beforeAll, describe, expect, it } from 'vitest';
 import { formatLease, parseLease } from '../../packages/server/src/coordination/lock/lease.js';
@@ -27,7 +27,7 @@ const queued = async (path: string) => (await client.exists(path))?.numChildren;
 const untilQueued = (path: string, count: number) => until(async () => (await queued(path)) === count);
 
 describe('LockService', () => {
-  it.each(firstInQuickTier(WAYS))('each call can be repeated on any server, over %s', async (way) => {
+  it.each(WAYS.slice(0, sample(1, Infinity)))('each call can be repeated on any server, over %s', async (way) => {
     const request = terms(`/missing/${way}/lock`);
     const { lease, token, validMs } = await on(1, way).acquire(request);
     expect(validMs).toBeGreaterThanOrEqual(95_000);
@@ -60,7 +60,7 @@ describe('LockService', () => {
     expect(await on(2).acquire(request)).toMatchObject({ acquired: true });
   });
 
-  it('a request with the id of another caller is refused', async () => {
+  it('a request with the id of another caller is refused', { tags: 'slow' }, async () => {
     await using own = new Cleanup();
     const guarded = await startGuarded(own);
     const request = terms('/top/app/job');
@@ -81,7 +81,7 @@ describe('LockService', () => {
     await Promise.all(leases.map((lease) => locks.release(lease)));
   });
 
-  it('a caller that is refused learns the holder and leaves no entry', async () => {
+  it('a caller that is refused learns the holder and leaves no entry', { tags: 'slow' }, async () => {
     const { token } = await on(1).acquire({ ...terms('/taken'), data: Buffer.from('host-a') });
     for (const [waitMs, timeoutMs, cversion] of [
       [0, NEVER_MS, 1],
@@ -192,7 +192,7 @@ describe('LockService', () => {
     await Promise.all(calls.map((call) => expect(call).rejects.toMatchObject({ code: Code.Unavailable })));
   });
 
-  it('is audited without secrets, and a caller that loses its grant can only release', async () => {
+  it('is audited without secrets, and a caller that loses its grant can only release', { tags: 'slow' }, async () => {
     await using own = new Cleanup();
     const guarded = await startGuarded(own, { audit: { level: 'changes' } });
     const locks = createClient(LockService, guarded.as('app'));
@@ -256,7 +256,7 @@ describe("the SDK's lease", () => {
     await expect(acquireLease(client, '/long', { ttlMs: 600_000 })).rejects.toThrow('timing.maxSessionTimeoutMs');
   });
 
-  it('is never valid for longer than its TTL after a wait', async () => {
+  it('is never valid for longer than its TTL after a wait', { tags: 'slow' }, async () => {
     const holder = await acquireLease(client, '/waited', { ttlMs: 1_500 });
     assert(holder.acquired);
     const next = await acquireLease(client, '/waited', { ttlMs: 500, waitMs: Infinity });

@@ -1,3 +1,4 @@
+// @module-tag slow
 import { createHash } from 'node:crypto';
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { connect as connectTcp } from 'node:net';
@@ -11,7 +12,7 @@ import { until } from '../support/until.js';
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
 describe('zkl-server run', () => {
-  it('zkl-server refuses Bun before it calls a function that Bun lacks', { tags: 'slow' }, async () => {
+  it('zkl-server refuses Bun before it calls a function that Bun lacks', async () => {
     await using cleanup = new Cleanup();
     const bun = join(await temporaryDirectory(cleanup), 'bun.cjs');
     await writeFile(
@@ -26,7 +27,7 @@ describe('zkl-server run', () => {
     });
   });
 
-  it('zkl-server logs the address of its console, if it serves one', { tags: 'slow' }, async () => {
+  it('zkl-server logs the address of its console, if it serves one', async () => {
     await using cleanup = new Cleanup();
     const start = async (...args: string[]) =>
       zklServer(cleanup, '--port', '0', '--data-dir', await temporaryDirectory(cleanup), ...args).event('listening');
@@ -59,7 +60,7 @@ describe('zkl-server run', () => {
     },
   );
 
-  it('zkl-server exits immediately on a second signal', { tags: ['slow', 'signals'] }, async () => {
+  it('zkl-server exits immediately on a second signal', { tags: 'signals' }, async () => {
     await using cleanup = new Cleanup();
     const folder = await temporaryDirectory(cleanup);
     const server = zklServer(cleanup, '--port', '0', '--data-folder', folder, '--timing-shutdown-grace-ms', '600000');
@@ -80,40 +81,36 @@ describe('zkl-server run', () => {
     expect((await endOf(server)).code).toBe(1);
   });
 
-  it(
-    'zkl-server exits with 2 if its configuration cannot work, and prints the reason to stderr',
-    { tags: 'slow' },
-    async () => {
-      await using cleanup = new Cleanup();
-      const { server, baseUrl } = await startServer(cleanup);
-      const folder = await temporaryDirectory(cleanup);
-      const held = join(folder, 'held');
-      await startServer(cleanup, { dataFolder: held });
-      // Other configuration errors are covered by unit tests: options/*.test.ts and
-      // create-server.test.ts.
-      const cases: Record<string, [string[], RegExp]> = {
-        option: [['--port', 'http'], /CONFIGURATION: port = "http" \(from --port\)/],
-        port: [['--port', new URL(baseUrl).port, '--data-folder', join(folder, 'a')], /PORT_IN_USE: .*in use/],
-        heldFolder: [['--port', '0', '--data-folder', held], /DATA_FOLDER_IN_USE: /],
-      };
-      const ends = await Promise.all(
-        Object.entries(cases).map(async ([name, [args, expected]]) => ({
-          name,
-          expected,
-          ...(await endOf(zklServer(cleanup, ...args))),
-        })),
-      );
-      for (const { name, code, stderr, expected } of ends) {
-        expect(stderr, name).toMatch(expected);
-        expect(code, name).toBe(2);
-      }
-      expect(server.status().serving).toBe(true);
-    },
-  );
+  it('zkl-server exits with 2 if its configuration cannot work, and prints the reason to stderr', async () => {
+    await using cleanup = new Cleanup();
+    const { server, baseUrl } = await startServer(cleanup);
+    const folder = await temporaryDirectory(cleanup);
+    const held = join(folder, 'held');
+    await startServer(cleanup, { dataFolder: held });
+    // Other configuration errors are covered by unit tests: options/*.test.ts and
+    // create-server.test.ts.
+    const cases: Record<string, [string[], RegExp]> = {
+      option: [['--port', 'http'], /CONFIGURATION: port = "http" \(from --port\)/],
+      port: [['--port', new URL(baseUrl).port, '--data-folder', join(folder, 'a')], /PORT_IN_USE: .*in use/],
+      heldFolder: [['--port', '0', '--data-folder', held], /DATA_FOLDER_IN_USE: /],
+    };
+    const ends = await Promise.all(
+      Object.entries(cases).map(async ([name, [args, expected]]) => ({
+        name,
+        expected,
+        ...(await endOf(zklServer(cleanup, ...args))),
+      })),
+    );
+    for (const { name, code, stderr, expected } of ends) {
+      expect(stderr, name).toMatch(expected);
+      expect(code, name).toBe(2);
+    }
+    expect(server.status().serving).toBe(true);
+  });
 
   it(
     'zkl-server waits for a listen address that the machine does not have yet, logs it, and stops on SIGTERM',
-    { tags: ['slow', 'signals'] },
+    { tags: 'signals' },
     async () => {
       await using cleanup = new Cleanup();
       const folder = await temporaryDirectory(cleanup);
@@ -128,60 +125,54 @@ describe('zkl-server run', () => {
     },
   );
 
-  it(
-    'zkl-server exits with 4 if possibly acknowledged writes are unreadable, and `inspect` locates the damage',
-    { tags: 'slow' },
-    async () => {
-      await using cleanup = new Cleanup();
-      const folder = join(await temporaryDirectory(cleanup), 'data');
-      const args = ['--port', '0', '--data-folder', folder];
-      const server = zklServer(cleanup, ...args);
-      const client = await server.client();
-      for (let index = 0; index < 20; index += 1) await client.write({ value: bytes(`MARK-${index}-`) });
-      server.child.kill('SIGTERM');
-      await server.ended;
+  it('zkl-server exits with 4 if possibly acknowledged writes are unreadable, and `inspect` locates the damage', async () => {
+    await using cleanup = new Cleanup();
+    const folder = join(await temporaryDirectory(cleanup), 'data');
+    const args = ['--port', '0', '--data-folder', folder];
+    const server = zklServer(cleanup, ...args);
+    const client = await server.client();
+    for (let index = 0; index < 20; index += 1) await client.write({ value: bytes(`MARK-${index}-`) });
+    server.child.kill('SIGTERM');
+    await server.ended;
 
-      const whole = await endOf(zklServer(cleanup, 'inspect', folder, '--json'));
-      expect(whole.code).toBe(0);
-      expect(JSON.parse(whole.stdout)).toMatchObject({
-        damaged: false,
-        faults: [],
-        identity: { serverId: 1, clusterId: 'zkl' },
-        hardState: { currentEpoch: 1 },
-      });
+    const whole = await endOf(zklServer(cleanup, 'inspect', folder, '--json'));
+    expect(whole.code).toBe(0);
+    expect(JSON.parse(whole.stdout)).toMatchObject({
+      damaged: false,
+      faults: [],
+      identity: { serverId: 1, clusterId: 'zkl' },
+      hardState: { currentEpoch: 1 },
+    });
 
-      const listed = await endOf(zklServer(cleanup, 'inspect', folder, '--json', '--records'));
-      const lines = listed.stdout
-        .trim()
-        .split('\n')
-        .map((line) => JSON.parse(line) as Record<string, unknown>);
-      const writes = lines.filter(({ kind }) => kind === 'registerWrite');
-      expect(writes.map(({ dataBytes }) => dataBytes)).toEqual(
-        Array.from({ length: 20 }, (_, index) => `MARK-${index}-`.length),
-      );
-      expect(lines.map(({ kind }) => kind)).toContain('nameHistory');
-      expect(writes[0]).toMatchObject({ leader: 1 });
-      // The zxids are consecutive, starting at 1:1.
-      const zxids = lines.flatMap(({ zxid }) => (zxid === undefined ? [] : [BigInt(zxid as string)]));
-      expect(zxids).toEqual(zxids.map((_, index) => 0x100000001n + BigInt(index)));
-      expect(lines.at(-1)).toMatchObject({ damaged: false });
+    const listed = await endOf(zklServer(cleanup, 'inspect', folder, '--json', '--records'));
+    const lines = listed.stdout
+      .trim()
+      .split('\n')
+      .map((line) => JSON.parse(line) as Record<string, unknown>);
+    const writes = lines.filter(({ kind }) => kind === 'registerWrite');
+    expect(writes.map(({ dataBytes }) => dataBytes)).toEqual(
+      Array.from({ length: 20 }, (_, index) => `MARK-${index}-`.length),
+    );
+    expect(lines.map(({ kind }) => kind)).toContain('nameHistory');
+    expect(writes[0]).toMatchObject({ leader: 1 });
+    // The zxids are consecutive, starting at 1:1.
+    const zxids = lines.flatMap(({ zxid }) => (zxid === undefined ? [] : [BigInt(zxid as string)]));
+    expect(zxids).toEqual(zxids.map((_, index) => 0x100000001n + BigInt(index)));
+    expect(lines.at(-1)).toMatchObject({ damaged: false });
 
-      await flipABit(folder, 'MARK-10-');
-      const before = await digestsOf(folder);
-      const damaged = await endOf(zklServer(cleanup, 'inspect', folder));
-      expect(damaged.code).toBe(4);
-      expect(damaged.stdout).toMatch(/^damage:\n +\S/m);
-      expect(await digestsOf(folder)).toEqual(before);
-      const started = await endOf(zklServer(cleanup, ...args));
-      expect(started.code).toBe(4);
-      expect(started.stderr).toMatch(
-        /^zkl-server: DAMAGE: part of the log is unreadable, and there is no other server/m,
-      );
-      // The damage is remembered: a second start does not mistake the truncated log for a complete
-      // one.
-      expect((await endOf(zklServer(cleanup, ...args))).code).toBe(4);
-    },
-  );
+    await flipABit(folder, 'MARK-10-');
+    const before = await digestsOf(folder);
+    const damaged = await endOf(zklServer(cleanup, 'inspect', folder));
+    expect(damaged.code).toBe(4);
+    expect(damaged.stdout).toMatch(/^damage:\n +\S/m);
+    expect(await digestsOf(folder)).toEqual(before);
+    const started = await endOf(zklServer(cleanup, ...args));
+    expect(started.code).toBe(4);
+    expect(started.stderr).toMatch(/^zkl-server: DAMAGE: part of the log is unreadable, and there is no other server/m);
+    // The damage is remembered: a second start does not mistake the truncated log for a complete
+    // one.
+    expect((await endOf(zklServer(cleanup, ...args))).code).toBe(4);
+  });
 });
 
 /** Flips one bit in the first occurrence of `mark` in the files of the data directory. */
@@ -213,7 +204,7 @@ async function contentsOf(folder: string): Promise<Map<string, Buffer>> {
 }
 
 describe('zkl-server config', () => {
-  it('`config print` shows the effective options and their sources, without secrets', { tags: 'slow' }, async () => {
+  it('`config print` shows the effective options and their sources, without secrets', async () => {
     await using cleanup = new Cleanup();
     const environment = { ZKL_PEER_SECRET: 'correct horse battery staple', ZKL_LIMITS_VALUE_BYTES_MAX: '2048' };
     const printed = await endOf(
@@ -236,7 +227,7 @@ describe('zkl-server config', () => {
     });
   });
 
-  it('`config check` prints the warnings that a start would log', { tags: 'slow' }, async () => {
+  it('`config check` prints the warnings that a start would log', async () => {
     await using cleanup = new Cleanup();
     const file = join(await temporaryDirectory(cleanup), 'zkl.yaml');
     await writeFile(file, '# nothing\n');
@@ -250,7 +241,7 @@ describe('zkl-server config', () => {
     }
   });
 
-  it('`config check` exits with 0 for valid options and with 2 for invalid ones', { tags: 'slow' }, async () => {
+  it('`config check` exits with 0 for valid options and with 2 for invalid ones', async () => {
     await using cleanup = new Cleanup();
     expect((await endOf(zklServer(cleanup, 'config', 'check'))).code).toBe(0);
     expect(await endOf(zklServer(cleanup, 'config', 'check', '--log-level', 'loud'))).toMatchObject({

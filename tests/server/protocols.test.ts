@@ -1,3 +1,4 @@
+import { sample } from '@zkl/dev-tools/sample';
 import { Cleanup } from '../support/cleanup.js';
 import { startServer } from '../support/cluster.js';
 import { serverDeadline } from './clients.js';
@@ -16,7 +17,7 @@ import {
   ZnodeService,
   type ErrorDetail,
 } from '@zkl/protocol';
-import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 const cleanup = new Cleanup();
 let baseUrl = '';
@@ -28,6 +29,8 @@ afterAll(() => cleanup[Symbol.asyncDispose]());
 /** Every protocol that a client can use on the server's single port. */
 const TRANSPORTS: Readonly<Record<string, (baseUrl: string) => Transport>> = {
   'gRPC over HTTP/2': (url) => createGrpcTransport({ baseUrl: url }),
+  'Connect in a browser': (url) => createWebConnectTransport({ baseUrl: url }),
+  'gRPC-Web in a browser': (url) => createWebGrpcWebTransport({ baseUrl: url }),
   'gRPC, JSON messages': (url) => createGrpcTransport({ baseUrl: url, useBinaryFormat: false }),
   'gRPC-Web over HTTP/1.1': (url) => createGrpcWebTransport({ baseUrl: url, httpVersion: '1.1' }),
   'gRPC-Web over HTTP/2': (url) => createGrpcWebTransport({ baseUrl: url, httpVersion: '2' }),
@@ -37,8 +40,6 @@ const TRANSPORTS: Readonly<Record<string, (baseUrl: string) => Transport>> = {
   'Connect over HTTP/2, JSON': (url) =>
     createConnectTransport({ baseUrl: url, httpVersion: '2', useBinaryFormat: false }),
   'Connect with GET': (url) => createConnectTransport({ baseUrl: url, httpVersion: '1.1', useHttpGet: true }),
-  'Connect in a browser': (url) => createWebConnectTransport({ baseUrl: url }),
-  'gRPC-Web in a browser': (url) => createWebGrpcWebTransport({ baseUrl: url }),
 };
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
@@ -56,9 +57,7 @@ async function failureOf(call: Promise<unknown>): Promise<{ code: Code; detail: 
 }
 
 // `npm test` takes gRPC, gRPC-Web and Connect once each.
-const tested = Object.entries(TRANSPORTS).filter(([name]) => !inject('isShortRun') || /^gRPC over|browser$/.test(name));
-
-describe.each(tested)('%s', (name, connect) => {
+describe.each(Object.entries(TRANSPORTS).slice(0, sample(3, Infinity)))('%s', (name, connect) => {
   // All transports share one server, so each works in its own subtree.
   const root = `/${name.replace(/[^A-Za-z0-9]+/g, '-')}`;
   const clients = (): {
@@ -213,7 +212,7 @@ describe.each(tested)('%s', (name, connect) => {
     });
   });
 
-  it('a value over the size limit is rejected without affecting other requests', { tags: 'variant' }, async () => {
+  it('a value over the size limit is rejected without affecting other requests', { tags: 'slow' }, async () => {
     const { znodes } = clients();
     const path = `${root}-large`;
     await znodes.create({ path, data: new Uint8Array(1_048_576) });

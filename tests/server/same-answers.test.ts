@@ -232,7 +232,7 @@ describe('all protocols give the same responses', () => {
 
   it.each(WAYS)(
     'a session stream and %s give the same responses to the same calls',
-    { tags: 'variant' },
+    { tags: 'slow' },
     async (way, transport) => {
       const tree = `/tree-${1 + WAYS.findIndex(([name]) => name === way)}`;
       expect(await answersOfUnary(transport(), tree)).toEqual(expected);

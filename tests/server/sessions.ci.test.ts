@@ -151,32 +151,28 @@ describe.concurrent('sessions on one server', () => {
     expect(await isThere(znodes, '/mine')).toBe(true);
   });
 
-  it(
-    'unary KeepAlive calls keep a session alive, and it expires soon after the last one',
-    { tags: 'slow' },
-    async () => {
-      await using cleanup = new Cleanup();
-      const { server, baseUrl } = await startServer(cleanup);
-      const { sessions, znodes } = clientsTo(cleanup, baseUrl);
-      const session = await openSession(sessions, 2_000);
-      await createEphemeral(znodes, '/here', session);
-      let lastMs = 0;
-      // Send heartbeats for twice the session timeout.
-      for (let round = 0; round < 16; round += 1) {
-        await delay(250);
-        lastMs = performance.now();
-        expect((await sessions.keepAlive({ session: session.ref })).timeoutMs).toBe(2_000);
-      }
-      expect(await isThere(znodes, '/here')).toBe(true);
-      const witness = await openSession(sessions, 6_000);
+  it('unary KeepAlive calls keep a session alive, and it expires soon after the last one', async () => {
+    await using cleanup = new Cleanup();
+    const { server, baseUrl } = await startServer(cleanup);
+    const { sessions, znodes } = clientsTo(cleanup, baseUrl);
+    const session = await openSession(sessions, 2_000);
+    await createEphemeral(znodes, '/here', session);
+    let lastMs = 0;
+    // Send heartbeats for twice the session timeout.
+    for (let round = 0; round < 16; round += 1) {
+      await delay(250);
+      lastMs = performance.now();
+      expect((await sessions.keepAlive({ session: session.ref })).timeoutMs).toBe(2_000);
+    }
+    expect(await isThere(znodes, '/here')).toBe(true);
+    const witness = await openSession(sessions, 6_000);
 
-      await until('expiry', () => server.status().sessions < 2);
-      expect(performance.now() - lastMs).toBeGreaterThanOrEqual(2_000);
-      // The witness has a longer timeout and is still alive, so the expiry was not much too late.
-      await sessions.keepAlive({ session: witness.ref });
-      expect(await isThere(znodes, '/here')).toBe(false);
-    },
-  );
+    await until('expiry', () => server.status().sessions < 2);
+    expect(performance.now() - lastMs).toBeGreaterThanOrEqual(2_000);
+    // The witness has a longer timeout and is still alive, so the expiry was not much too late.
+    await sessions.keepAlive({ session: witness.ref });
+    expect(await isThere(znodes, '/here')).toBe(false);
+  });
 
   it("a session's stream ends with SESSION_EXPIRED when another connection closes the session", async () => {
     await using cleanup = new Cleanup();
@@ -223,60 +219,52 @@ describe.concurrent('sessions of a cluster', () => {
     for (const server of cluster.servers.values()) expect(server.status().sessions).toBe(0);
   });
 
-  it(
-    'a session with very many ephemeral znodes ends in steps, newest znode first, even across a leader change',
-    { tags: 'slow' },
-    async () => {
-      await using cleanup = new Cleanup();
-      const cluster = await startCluster(cleanup, 3, { limits: { ephemeralsTogetherMax: 5 }, timing: WAIT_FOR_LEADER });
-      const leader = await cluster.leader();
-      const [followerId] = await followers(cluster);
-      const { sessions, znodes, watches } = clientsTo(cleanup, cluster.url(followerId!));
-      const session = await openSession(sessions, 60_000);
-      const names = Array.from({ length: 90 }, (_, i) => `/n${i + 10}`);
-      for (const path of names) await createEphemeral(znodes, path, session);
-      const watched = watchTree(cleanup, watches, '/');
-      await watched.stands;
-      void leader.expireSession(session.id);
-      const deleted = (): string[] =>
-        watched.batches.flatMap(({ events }) => events.filter(({ type }) => type === 3).map(({ path }) => path));
-      await until('the first steps', () => deleted().length > 0);
-      await cluster.kill([leader.status().serverId]);
-      await until('all to go', () => deleted().length >= names.length);
-      // Each znode is deleted once: newest first, until the last five are deleted together with the
-      // session.
-      expect(deleted()).toEqual([...names.slice(5).reverse(), ...names.slice(0, 5)]);
-      expect(watched.batches.filter(({ events }) => events[0]!.type === 3).at(-1)!.events).toHaveLength(5);
-      expect((await cluster.leader()).status().sessions).toBe(0);
-    },
-  );
+  it('a session with very many ephemeral znodes ends in steps, newest znode first, even across a leader change', async () => {
+    await using cleanup = new Cleanup();
+    const cluster = await startCluster(cleanup, 3, { limits: { ephemeralsTogetherMax: 5 }, timing: WAIT_FOR_LEADER });
+    const leader = await cluster.leader();
+    const [followerId] = await followers(cluster);
+    const { sessions, znodes, watches } = clientsTo(cleanup, cluster.url(followerId!));
+    const session = await openSession(sessions, 60_000);
+    const names = Array.from({ length: 90 }, (_, i) => `/n${i + 10}`);
+    for (const path of names) await createEphemeral(znodes, path, session);
+    const watched = watchTree(cleanup, watches, '/');
+    await watched.stands;
+    void leader.expireSession(session.id);
+    const deleted = (): string[] =>
+      watched.batches.flatMap(({ events }) => events.filter(({ type }) => type === 3).map(({ path }) => path));
+    await until('the first steps', () => deleted().length > 0);
+    await cluster.kill([leader.status().serverId]);
+    await until('all to go', () => deleted().length >= names.length);
+    // Each znode is deleted once: newest first, until the last five are deleted together with the
+    // session.
+    expect(deleted()).toEqual([...names.slice(5).reverse(), ...names.slice(0, 5)]);
+    expect(watched.batches.filter(({ events }) => events[0]!.type === 3).at(-1)!.events).toHaveLength(5);
+    expect((await cluster.leader()).status().sessions).toBe(0);
+  });
 
-  it(
-    'after a leader change, a session keeps its ephemeral znodes and gets a full timeout again',
-    { tags: 'slow' },
-    async () => {
-      await using cleanup = new Cleanup();
-      const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
-      const [followerId] = await followers(cluster);
-      const { sessions, znodes } = clientsTo(cleanup, cluster.url(followerId!));
-      const timeoutMs = 3_000;
-      const session = await openSession(sessions, timeoutMs);
-      await createEphemeral(znodes, '/kept', session);
-      await sessions.keepAlive({ session: session.ref });
-      // Part of the timeout passes under the old leader.
-      await delay(timeoutMs * 0.4);
+  it('after a leader change, a session keeps its ephemeral znodes and gets a full timeout again', async () => {
+    await using cleanup = new Cleanup();
+    const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
+    const [followerId] = await followers(cluster);
+    const { sessions, znodes } = clientsTo(cleanup, cluster.url(followerId!));
+    const timeoutMs = 3_000;
+    const session = await openSession(sessions, timeoutMs);
+    await createEphemeral(znodes, '/kept', session);
+    await sessions.keepAlive({ session: session.ref });
+    // Part of the timeout passes under the old leader.
+    await delay(timeoutMs * 0.4);
 
-      const killedMs = performance.now();
-      await cluster.kill([await cluster.untilLeader()]);
-      await cluster.untilLeader();
-      const witness = await openSession(sessions, timeoutMs + 2_000);
-      await until('expiry', async () => !(await isThere(znodes, '/kept')));
+    const killedMs = performance.now();
+    await cluster.kill([await cluster.untilLeader()]);
+    await cluster.untilLeader();
+    const witness = await openSession(sessions, timeoutMs + 2_000);
+    await until('expiry', async () => !(await isThere(znodes, '/kept')));
 
-      expect(performance.now() - killedMs).toBeGreaterThanOrEqual(timeoutMs);
-      // The witness has a longer timeout and is still alive, so the expiry was not much too late.
-      await sessions.keepAlive({ session: witness.ref });
-    },
-  );
+    expect(performance.now() - killedMs).toBeGreaterThanOrEqual(timeoutMs);
+    // The witness has a longer timeout and is still alive, so the expiry was not much too late.
+    await sessions.keepAlive({ session: witness.ref });
+  });
 
   it('a session never expires while its client sends heartbeats, even if leaders change', async () => {
     await using cleanup = new Cleanup();
@@ -326,7 +314,7 @@ describe.concurrent('sessions of a cluster', () => {
     expect(await isThere(there.znodes, '/moves')).toBe(true);
   });
 
-  it('a follower that has lost its leader confirms no session heartbeat', { tags: 'slow' }, async () => {
+  it('a follower that has lost its leader confirms no session heartbeat', async () => {
     await using cleanup = new Cleanup();
     const cluster = await startCluster(cleanup, 3, { timing: { leaderGraceMs: 60_000 } });
     const keptId = (await followers(cluster))[0]!;
@@ -360,23 +348,19 @@ describe.concurrent('sessions of a cluster', () => {
     expect(stream.pong).toBe(1n);
   });
 
-  it(
-    "a lagging server attaches a session once it reaches the client's last seen zxid, or fails with NOT_SYNCED",
-    { tags: 'slow' },
-    async () => {
-      await using cleanup = new Cleanup();
-      const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
-      const [first, second] = await followers(cluster);
-      const here = clientsTo(cleanup, cluster.url(first!));
-      const there = clientsTo(cleanup, cluster.url(second!));
-      for (let round = 0; round < 20; round += 1) {
-        const session = await openSession(here.sessions, 120_000);
-        const stream = await there.attach(session, 1n, session.id);
-        expect(stream.welcome!.header!.zxid).toBeGreaterThanOrEqual(session.id);
-        await createEphemeral(there.znodes, `/round-${round}`, session);
-      }
+  it("a lagging server attaches a session once it reaches the client's last seen zxid, or fails with NOT_SYNCED", async () => {
+    await using cleanup = new Cleanup();
+    const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
+    const [first, second] = await followers(cluster);
+    const here = clientsTo(cleanup, cluster.url(first!));
+    const there = clientsTo(cleanup, cluster.url(second!));
+    for (let round = 0; round < 20; round += 1) {
       const session = await openSession(here.sessions, 120_000);
-      await expect(there.attach(session, 1n, session.id + 1_000n)).rejects.toThrow('NOT_SYNCED');
-    },
-  );
+      const stream = await there.attach(session, 1n, session.id);
+      expect(stream.welcome!.header!.zxid).toBeGreaterThanOrEqual(session.id);
+      await createEphemeral(there.znodes, `/round-${round}`, session);
+    }
+    const session = await openSession(here.sessions, 120_000);
+    await expect(there.attach(session, 1n, session.id + 1_000n)).rejects.toThrow('NOT_SYNCED');
+  });
 });

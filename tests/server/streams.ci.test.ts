@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { createClient } from '@connectrpc/connect';
 import { createConnectTransport } from '@connectrpc/connect-node';
+import { sample } from '@zkl/dev-tools/sample';
 import { SessionService, ZnodeService, type AttachHello } from '@zkl/protocol';
 import {
   appendEncodedWrite,
@@ -13,7 +14,7 @@ import {
   type Reply,
   type WriteId,
 } from '@zkl/wire';
-import { describe, expect, inject, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { startCluster, startServer } from '../support/cluster.js';
 import { until } from '../support/until.js';
@@ -98,47 +99,43 @@ describe('a session stream', () => {
     },
   );
 
-  it(
-    'a session stream keeps the order of thousands of pipelined operations, on the leader and on a follower',
-    { tags: 'slow' },
-    async () => {
-      await using cleanup = new Cleanup();
-      const cluster = await startCluster(cleanup, 3);
-      await streamTo(cleanup, cluster.url(1)).then(async (stream) => {
-        stream.write({ command: create('/log') });
-        await stream.nextReplies(1);
-      });
-      for (const id of [1, 2, 3]) {
-        const stream = await streamTo(cleanup, cluster.url(id));
-        for (let message = 0; message < 20; message += 1) {
-          stream.write(
-            ...Array.from({ length: 100 }, () => ({
-              command: { kind: 'create', path: '/log/n-', data: null, mode: 'persistentSequential' } as const,
-            })),
-          );
-          stream.operate({ kind: 'read', query: { kind: 'exists', path: '/log' }, linearizable: message % 2 === 0 });
-        }
-        const replies = await stream.nextReplies(2_020);
-        const paths = replies.flatMap((reply) => (reply.kind === 'created' ? [reply.path] : []));
-        expect(paths).toHaveLength(2_000);
-        expect(paths).toEqual([...paths].sort());
-        let seen = 0;
-        for (const reply of replies) {
-          if (reply.kind === 'created') seen += 1;
-          // A read sees all earlier writes of its stream, and may also see later ones that were in
-          // flight.
-          else if (reply.kind === 'exists') {
-            expect(reply.stat!.numChildren).toBeGreaterThanOrEqual((id - 1) * 2_000 + seen);
-          }
+  it('a session stream keeps the order of thousands of pipelined operations, on the leader and on a follower', async () => {
+    await using cleanup = new Cleanup();
+    const cluster = await startCluster(cleanup, 3);
+    await streamTo(cleanup, cluster.url(1)).then(async (stream) => {
+      stream.write({ command: create('/log') });
+      await stream.nextReplies(1);
+    });
+    for (const id of [1, 2, 3]) {
+      const stream = await streamTo(cleanup, cluster.url(id));
+      for (let message = 0; message < 20; message += 1) {
+        stream.write(
+          ...Array.from({ length: 100 }, () => ({
+            command: { kind: 'create', path: '/log/n-', data: null, mode: 'persistentSequential' } as const,
+          })),
+        );
+        stream.operate({ kind: 'read', query: { kind: 'exists', path: '/log' }, linearizable: message % 2 === 0 });
+      }
+      const replies = await stream.nextReplies(2_020);
+      const paths = replies.flatMap((reply) => (reply.kind === 'created' ? [reply.path] : []));
+      expect(paths).toHaveLength(2_000);
+      expect(paths).toEqual([...paths].sort());
+      let seen = 0;
+      for (const reply of replies) {
+        if (reply.kind === 'created') seen += 1;
+        // A read sees all earlier writes of its stream, and may also see later ones that were in
+        // flight.
+        else if (reply.kind === 'exists') {
+          expect(reply.stat!.numChildren).toBeGreaterThanOrEqual((id - 1) * 2_000 + seen);
         }
       }
-    },
-  );
+    }
+  });
 
   it('a session stream delivers a watch event before any response that reflects the change, even to the writer', async () => {
     await using cleanup = new Cleanup();
     const cluster = await startCluster(cleanup, 3);
-    const rounds = inject('isShortRun') ? 20 : 200;
+    const rounds = sample(200);
     for (const id of [1, 2, 3]) {
       const stream = await streamTo(cleanup, cluster.url(id));
       const path = `/on-${id}`;
@@ -166,55 +163,51 @@ describe('a session stream', () => {
     }
   });
 
-  it(
-    "a session stream's writes are applied once and in order, and none is lost, when leaders are killed",
-    { tags: 'slow' },
-    async () => {
-      await using cleanup = new Cleanup();
-      const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
-      const first = await cluster.leader();
-      const keptId = [...cluster.servers.keys()].find((id) => id !== first.status().serverId)!;
-      const stream = await streamTo(cleanup, cluster.url(keptId));
-      stream.write({ command: create('/log'), tags: { writeId: idOf(1), ordered: true } });
-      await stream.nextReplies(1);
-      let sent = 1;
-      const stop = new AbortController();
-      const sending = (async () => {
-        while (!stop.signal.aborted) {
-          // The servers keep only a limited number of responses per client, so report which have
-          // arrived.
-          const answered = 1 + stream.replies.length;
-          stream.write(...Array.from({ length: 20 }, () => append((sent += 1), answered)));
-          await delay(2);
-          // A client may have only a limited number of writes in flight.
-          while (sent - stream.replies.length > 2_000 && !stop.signal.aborted) await delay(5);
-        }
-      })();
-      await until('writes', () => stream.replies.length > 500);
-      for (let round = 0; round < 2; round += 1) {
-        const leaderId = await cluster.untilLeader();
-        if (leaderId === keptId) break;
-        await cluster.kill([leaderId]);
-        await cluster.leader();
-        const answered = stream.replies.length;
-        await until('writes under the next leader', () => stream.replies.length > answered + 200);
-        await cluster.start(leaderId);
-        await cluster.untilUp();
+  it("a session stream's writes are applied once and in order, and none is lost, when leaders are killed", async () => {
+    await using cleanup = new Cleanup();
+    const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
+    const first = await cluster.leader();
+    const keptId = [...cluster.servers.keys()].find((id) => id !== first.status().serverId)!;
+    const stream = await streamTo(cleanup, cluster.url(keptId));
+    stream.write({ command: create('/log'), tags: { writeId: idOf(1), ordered: true } });
+    await stream.nextReplies(1);
+    let sent = 1;
+    const stop = new AbortController();
+    const sending = (async () => {
+      while (!stop.signal.aborted) {
+        // The servers keep only a limited number of responses per client, so report which have
+        // arrived.
+        const answered = 1 + stream.replies.length;
+        stream.write(...Array.from({ length: 20 }, () => append((sent += 1), answered)));
+        await delay(2);
+        // A client may have only a limited number of writes in flight.
+        while (sent - stream.replies.length > 2_000 && !stop.signal.aborted) await delay(5);
       }
-      stop.abort();
-      await sending;
-      const replies = await stream.nextReplies(sent - 1);
-      expect(stream.closed).toBe(false);
-      const { leaderId } = stream.leaders.at(-1)!;
-      expect(leaderId).toBe(await cluster.untilLeader());
-      const paths = replies.map((reply) => (reply.kind === 'created' ? reply.path : JSON.stringify(reply)));
-      // No other client writes here, so the sequence numbers show the exact order of the requests.
-      expect(paths).toEqual(paths.map((_, index) => `/log/n-${String(index).padStart(10, '0')}`));
-      const znodes = createClient(ZnodeService, connectTo(cleanup, cluster.url(keptId)));
-      const last = await znodes.get({ path: paths.at(-1)! });
-      expect(new TextDecoder().decode(last.data)).toBe(String(sent));
-    },
-  );
+    })();
+    await until('writes', () => stream.replies.length > 500);
+    for (let round = 0; round < 2; round += 1) {
+      const leaderId = await cluster.untilLeader();
+      if (leaderId === keptId) break;
+      await cluster.kill([leaderId]);
+      await cluster.leader();
+      const answered = stream.replies.length;
+      await until('writes under the next leader', () => stream.replies.length > answered + 200);
+      await cluster.start(leaderId);
+      await cluster.untilUp();
+    }
+    stop.abort();
+    await sending;
+    const replies = await stream.nextReplies(sent - 1);
+    expect(stream.closed).toBe(false);
+    const { leaderId } = stream.leaders.at(-1)!;
+    expect(leaderId).toBe(await cluster.untilLeader());
+    const paths = replies.map((reply) => (reply.kind === 'created' ? reply.path : JSON.stringify(reply)));
+    // No other client writes here, so the sequence numbers show the exact order of the requests.
+    expect(paths).toEqual(paths.map((_, index) => `/log/n-${String(index).padStart(10, '0')}`));
+    const znodes = createClient(ZnodeService, connectTo(cleanup, cluster.url(keptId)));
+    const last = await znodes.get({ path: paths.at(-1)! });
+    expect(new TextDecoder().decode(last.data)).toBe(String(sent));
+  });
 
   it('a session stream rejects writes for another session, and keeps working', async () => {
     await using cleanup = new Cleanup();

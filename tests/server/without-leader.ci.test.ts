@@ -44,7 +44,6 @@ test('a server that is cut off ends its watches, and a mirror continues on anoth
 
 test.each(['has lost its leader', 'has had no leader since its start'])(
   'a server that %s starts no watch, and serves local reads to a client whose mirror waits',
-  { tags: 'slow' },
   async (situation) => {
     await using cleanup = new Cleanup();
     const { cluster, links, watchOn } = await start(cleanup);

@@ -5,27 +5,18 @@ import { ADAPTERS } from './adapters.js';
 import { blockOf, save } from './load-program.js';
 import { BUSY_PROGRAMS, PROGRAMS } from './programs.js';
 import { RECIPES } from './recipes.js';
-import { simulateNewSeeds } from './new-seeds.js';
+import { simulateFor } from './new-seeds.js';
 
-const seeds = Number(process.env['SIMULATION_SEEDS'] ?? 15);
-const ioTimeoutMs = 240_000;
-const timeout = 30_000 * seeds;
+const SCENARIOS = Object.entries({ ...RECIPES, ...ADAPTERS, ...PROGRAMS, ...BUSY_PROGRAMS });
+/** All tests together take 6 minutes. */
+const MINUTES = 6 / (SCENARIOS.length + 1);
+const options = { seeds: 3, ioTimeoutMs: 240_000 };
+const timeout = 450_000;
 
-test.each(Object.entries({ ...RECIPES, ...ADAPTERS, ...PROGRAMS }))(
-  '%s survives faults',
-  { timeout },
-  async (_, scenario) => {
-    await simulateNewSeeds(scenario, { seeds, ioTimeoutMs });
-  },
-);
+test.each(SCENARIOS)('%s survives faults', (_, scenario) => simulateFor(MINUTES, scenario, options));
 
-test.each(Object.entries({ ...BUSY_PROGRAMS }))('%s survives faults', { timeout }, async (_, scenario) => {
-  await simulateNewSeeds(scenario, { seeds: Math.ceil(seeds / 5), ioTimeoutMs });
-});
-
-test('a lock survives faults with three servers', { timeout }, () =>
-  simulateNewSeeds(RECIPES['Lock']!, { seeds: Math.ceil(seeds / 4), servers: 3 }),
-);
+test('a lock survives faults with three servers', () =>
+  simulateFor(MINUTES, RECIPES['Lock']!, { ...options, servers: 3 }));
 
 test(
   'the example of docs/testing-your-app.md fails as that page shows, without its marked line',

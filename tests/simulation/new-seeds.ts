@@ -1,3 +1,4 @@
+import { roundsWithin } from '@zkl/dev-tools/sample';
 import { firstSeed } from '@zkl/dev-tools/seeds';
 // This import also installs the simulation's globals.
 import '@zkl/testing/simulation';
@@ -18,4 +19,13 @@ export async function simulateNewSeeds(scenario: Scenario, options: SimulateOpti
       if (range + 1 === RANGES_MAX || !String(error).includes('the simulation proves nothing')) throw error;
     }
   }
+}
+
+/** Simulates new seeds, `options.seeds` at a time, until the time is over. */
+export async function simulateFor(
+  minutes: number,
+  scenario: Scenario,
+  options: SimulateOptions & { seeds: number },
+): Promise<void> {
+  for (const round of roundsWithin(minutes)) await simulateNewSeeds(scenario, options, round * options.seeds);
 }

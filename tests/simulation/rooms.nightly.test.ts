@@ -1,4 +1,5 @@
-// The instances of examples/rooms under simulated faults. SIMULATION_SEEDS sets the ordinary seeds.
+// The instances of examples/rooms under simulated faults.
+import { sample } from '@zkl/dev-tools/sample';
 import { simulate, type Scenario } from '@zkl/testing/simulation';
 import assert from 'node:assert/strict';
 import type { Client } from '@zkl/client-sdk';
@@ -9,7 +10,7 @@ import { inRepository, modules } from './load-program.js';
 import { expectFault, NAMES } from './support.js';
 import { simulateNewSeeds } from './new-seeds.js';
 
-const seeds = Number(process.env['SIMULATION_SEEDS'] ?? 10);
+const seeds = sample(10);
 const options = { seeds, targetedSeeds: 20, ioTimeoutMs: 240_000 };
 const timeout = 30_000 * (seeds + options.targetedSeeds);
 

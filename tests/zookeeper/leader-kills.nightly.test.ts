@@ -1,7 +1,8 @@
 /**
  * Kills the leader of three server processes while one ZooKeeper client on each server pipelines
- * writes and reads. LEADER_KILLS sets the count.
+ * writes and reads.
  */
+import { sample } from '@zkl/dev-tools/sample';
 import { CONNECTION_LOSS, CREATE_FLAGS, requests } from '@zkl/zookeeper/testing';
 import { expect, test } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
@@ -9,7 +10,7 @@ import { ProcessCluster } from '../support/process-cluster.js';
 import { eventually, PATIENCE_MS } from '../support/until.js';
 import { openSession, type Connected } from './harness.js';
 
-const KILLS = Number(process.env['LEADER_KILLS'] ?? 20);
+const KILLS = sample(20);
 const IDS = [1, 2, 3];
 const FLAGS = ['--zookeeper-enabled'];
 const WRITES_IN_FLIGHT = 16;

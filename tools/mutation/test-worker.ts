@@ -52,12 +52,7 @@ export class TestWorker {
     const listener = createServer({ noDelay: true }).listen(0, '127.0.0.1');
     await once(listener, 'listening');
     const resolve = { conditions: ['@zkl/source'] };
-    const skipped = [
-      'slow',
-      'variant',
-      'planted-bug',
-      ...PLATFORM_TAGS.filter(({ skip }) => skip).map(({ name }) => name),
-    ];
+    const skipped = ['slow', 'planted-bug', ...PLATFORM_TAGS.filter(({ skip }) => skip).map(({ name }) => name)];
     const test = {
       runner: RUNNER,
       env: { MUTATION_PORT: String((listener.address() as AddressInfo).port) },
@@ -67,7 +62,7 @@ export class TestWorker {
       setupFiles: ['tools/testing/clock.ts'],
       strictTags: false,
       tags: skipped.map((name) => ({ name, skip: true })),
-      provide: { isShortRun: true, isFullSample: false },
+      provide: { sample: { tier: 'quick', factor: 1 } as const },
       unstubEnvs: true,
       testTimeout: 0,
       hookTimeout: 0,

@@ -43,14 +43,13 @@ const project = (build: Build): TestProjectInlineConfiguration => ({
     include: ['tests/sdk/contract/**/*.test.ts'],
     // It compares the table with the source files.
     exclude: ['**/complete.*'],
-    env: { SHIPPED_BUILD: build, RESTARTS: process.env['RESTARTS'] ?? '10' },
+    env: { SHIPPED_BUILD: build },
     // Node.js must load the built files itself, without Vite's transforms.
     server: { deps: { external: [/\/dist\//] } },
     execArgv: ['--disable-warning=ZklWarning'],
     setupFiles: ['tools/testing/clock.ts'],
     tags: PLATFORM_TAGS.filter(({ skip }) => skip),
     strictTags: false,
-    provide: { isShortRun: false, isFullSample: false },
     unstubEnvs: true,
     testTimeout: 300_000,
     hookTimeout: 300_000,

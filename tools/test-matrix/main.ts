@@ -1,5 +1,5 @@
 /**
- * The whole test suite on every version of Node.js that is supported, and the packed packages in an
+ * The quick and ci tiers on every supported version of Node.js, and the packed packages in an
  * application that each of the usual package managers installs.
  *
  *     npm run test:matrix                       all versions
@@ -28,7 +28,8 @@ function step(what: string, node: string, ...command: readonly string[]): void {
 for (const version of asked.length === 0 ? VERSIONS : asked) {
   const node = nodeBinary(version);
   const report = `--outputFile.json=reports/node-${version}.json`;
-  const vitest = ['node_modules/vitest/vitest.mjs', 'run', report];
+  const tiers = tests.length > 0 ? [] : ['--mode', 'quick+ci'];
+  const vitest = ['node_modules/vitest/vitest.mjs', 'run', report, ...tiers];
   step(`tests on Node.js ${version}`, node, ...vitest, ...tests);
   if (tests.length > 0) continue;
   step(`build on Node.js ${version}`, node, 'node_modules/nx/dist/bin/nx.js', 'run-many', '--targets=build');

@@ -1,20 +1,17 @@
-import { tmpdir } from 'node:os';
 import { firstSeed } from '@zkl/dev-tools/seeds';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { chooseFirstSeed, commitOf, type TestRun } from './first-seed.js';
+import { chooseFirstSeed, type TestRun } from './first-seed.js';
 
 const DAY_MS = 86_400_000;
-const seedOf = (run: Partial<TestRun>): number =>
-  chooseFirstSeed({ mode: 'quick', env: {}, commit: '00000ffabc', nowMs: 0, ...run });
+const seedOf = (run: Partial<TestRun>): number => chooseFirstSeed({ mode: 'quick', env: {}, nowMs: 0, ...run });
 
 test.each([
   [{ mode: 'quick' }, 1],
   [{ mode: 'quick+ci' }, 1],
-  [{ mode: 'quick', env: { ALL_VARIANTS: '1' } }, 256],
-  [{ mode: 'ci', nowMs: DAY_MS }, 256],
-  [{ mode: 'ci', commit: undefined }, 1],
-  [{ mode: 'nightly', nowMs: DAY_MS }, 100_256],
+  [{ mode: 'ci', nowMs: DAY_MS }, 1],
+  [{ mode: 'release', nowMs: DAY_MS }, 1],
+  [{ mode: 'nightly', nowMs: DAY_MS }, 100_001],
   [{ mode: 'nightly', env: { FIRST_SEED: '33' } }, 33],
 ])('the first seed of the run %j is %i', (run, seed) => {
   expect(seedOf(run)).toBe(seed);
@@ -22,10 +19,6 @@ test.each([
 
 test.each(['', '0', '1e3', '4294967296'])('FIRST_SEED=%s is refused', (FIRST_SEED) => {
   expect(() => seedOf({ env: { FIRST_SEED } })).toThrow('must be an integer');
-});
-
-test('a directory that git cannot read has no commit', () => {
-  expect(commitOf(`${tmpdir()}/zkl-no-such-directory`)).toBeUndefined();
 });
 
 test('fast-check starts at the first seed', () => {

@@ -1,5 +1,4 @@
 /** Chooses the first seed of a run's random tests, and prints how to repeat a file that failed. */
-import { execFileSync } from 'node:child_process';
 import { relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Plugin } from 'vitest/config';
@@ -11,37 +10,25 @@ const DAY_MS = 86_400_000;
 /** More than any test takes, so that two nights share no seed. */
 const SEEDS_PER_DAY = 100_000;
 
-/** The hash of the checked-out commit, or undefined in a source archive or without git. */
-export function commitOf(directory: string): string | undefined {
-  try {
-    return execFileSync('git', ['rev-parse', 'HEAD'], { cwd: directory, encoding: 'utf8', stdio: 'pipe' });
-  } catch {
-    return undefined;
-  }
-}
-
 export interface TestRun {
   /** Vitest's `--mode`. */
   readonly mode: string;
   readonly env: NodeJS.ProcessEnv;
-  readonly commit: string | undefined;
   readonly nowMs: number;
 }
 
 /**
- * `FIRST_SEED` if it is set. Otherwise the runs of CI take it from the commit, and the nightly tier
- * also from the date, because it may test one commit many times. All other runs have a fixed one.
+ * `FIRST_SEED` if it is set. Otherwise only the nightly tier takes a new one, from the date. With
+ * new seeds, any other run could fail a correct change for an older flaw.
  */
-export function chooseFirstSeed({ mode, env, commit, nowMs }: TestRun): number {
+export function chooseFirstSeed({ mode, env, nowMs }: TestRun): number {
   const given = env['FIRST_SEED'];
   if (given !== undefined) {
     if (/^[1-9]\d*$/.test(given) && Number(given) <= SEED_MAX) return Number(given);
     throw new Error(`FIRST_SEED is '${given}', but must be an integer from 1 to ${SEED_MAX}.`);
   }
-  if (mode !== 'ci' && mode !== 'nightly' && env['ALL_VARIANTS'] !== '1') return FIXED_SEED;
-  const ofCommit = commit === undefined ? 0 : Number.parseInt(commit.slice(0, 7), 16);
-  const ofDay = mode === 'nightly' ? Math.floor(nowMs / DAY_MS) * SEEDS_PER_DAY : 0;
-  return FIXED_SEED + ((ofCommit + ofDay) % SEED_MAX);
+  if (mode !== 'nightly') return FIXED_SEED;
+  return FIXED_SEED + ((Math.floor(nowMs / DAY_MS) * SEEDS_PER_DAY) % SEED_MAX);
 }
 
 const SEED_FAST_CHECK = fileURLToPath(new URL('seed-fast-check.ts', import.meta.url)).replaceAll(sep, '/');
@@ -62,7 +49,7 @@ export class RepeatReporter implements Reporter {
 
   constructor(firstSeed: number, mode: string) {
     this.#firstSeed = firstSeed;
-    // A file that a command names runs all its tests, but only this mode gives it the full sample.
+    // A named file runs all its tests, but only this mode gives it the nightly sample.
     this.#command = `FIRST_SEED=${firstSeed} npx vitest run${mode === 'nightly' ? ' --mode nightly' : ''}`;
   }
 

@@ -1,7 +1,7 @@
 import { relative } from 'node:path';
 import type { RunnerTask } from 'vitest';
 import { DefaultReporter, type Reporter, type TestCase, type TestModule } from 'vitest/node';
-import { CI_TAGS, PLATFORM_TAGS } from './tiers.js';
+import { PLATFORM_TAGS, SLOW_TAG } from './tiers.js';
 
 const SLOWEST_FILES = 10;
 const PROGRESS_EVERY_MS = 15_000;
@@ -22,31 +22,30 @@ export class QuietReporter extends DefaultReporter {
   }
 }
 
-const hasCiTag = ({ tags = [] }: { readonly tags?: readonly string[] }): boolean =>
-  tags.some((tag) => CI_TAGS.includes(tag));
+const isSlow = ({ tags = [] }: { readonly tags?: readonly string[] }): boolean => tags.includes(SLOW_TAG);
 
-function withoutCiTests(tasks: readonly RunnerTask[]): RunnerTask[] {
-  for (const task of tasks) if (task.type === 'suite') task.tasks = withoutCiTests(task.tasks);
-  return tasks.filter((task) => !hasCiTag(task));
+function withoutSlowTests(tasks: readonly RunnerTask[]): RunnerTask[] {
+  for (const task of tasks) if (task.type === 'suite') task.tasks = withoutSlowTests(task.tasks);
+  return tasks.filter((task) => !isSlow(task));
 }
 
 /**
- * The reporter of `npm test`. Vitest can leave out a single test only by skipping it. This removes
- * the ci tier's tests from the results, also for the reporters after it, so that "skipped" always
- * means that the machine lacks something.
+ * Vitest can leave out a single test only by skipping it. This removes the slow tests from the
+ * results, also for the reporters after it, so that "skipped" always means that the machine lacks
+ * something.
  */
-export class ShortRunReporter extends QuietReporter {
+export class WithoutSlowTestsReporter extends QuietReporter {
   override onTestModuleCollected(module: TestModule): void {
-    for (const file of this.ctx.state.getFiles([module.moduleId])) file.tasks = withoutCiTests(file.tasks);
+    for (const file of this.ctx.state.getFiles([module.moduleId])) file.tasks = withoutSlowTests(file.tasks);
     super.onTestModuleCollected(module);
   }
 
   override onTestCaseReady(test: TestCase): void {
-    if (!hasCiTag(test)) super.onTestCaseReady(test);
+    if (!isSlow(test)) super.onTestCaseReady(test);
   }
 
   override onTestCaseResult(test: TestCase): void {
-    if (!hasCiTag(test)) super.onTestCaseResult(test);
+    if (!isSlow(test)) super.onTestCaseResult(test);
   }
 }
 
@@ -82,8 +81,16 @@ export class ProgressReporter implements Reporter {
  * tests with the tag `optional` need a program that CI does not install.
  */
 export class SummaryReporter implements Reporter {
+  readonly #testMsMax: number;
+
+  /** @param testMsMax - Longer tests are only listed: a busy machine must not fail a run. */
+  constructor(testMsMax: number = Infinity) {
+    this.#testMsMax = testMsMax;
+  }
+
   onTestRunEnd(modules: readonly TestModule[]): void {
     if (modules.length > SLOWEST_FILES) printSlowest(modules);
+    printLongTests(modules, this.#testMsMax);
     countPlatformSkips(modules);
     if (process.env['FAIL_ON_SKIP'] === '1') failOnSkips(modules);
   }
@@ -99,6 +106,18 @@ function printSlowest(modules: readonly TestModule[]): void {
   console.log(`The ${SLOWEST_FILES} slowest files, imports included:`);
   for (const { path, seconds } of files.sort((a, b) => b.seconds - a.seconds).slice(0, SLOWEST_FILES)) {
     console.log(`${seconds.toFixed(1).padStart(7)} s  ${path}`);
+  }
+}
+
+function printLongTests(modules: readonly TestModule[], msMax: number): void {
+  const long = modules
+    .flatMap((module) => [...module.children.allTests()])
+    .map((test) => ({ test, ms: test.diagnostic()?.duration ?? 0 }))
+    .filter(({ ms }) => ms > msMax);
+  if (long.length === 0) return;
+  console.log(`${long.length} test(s) took over ${msMax} ms. If one is yours, shorten it or tag it '${SLOW_TAG}':`);
+  for (const { test, ms } of long.sort((a, b) => b.ms - a.ms).slice(0, SLOWEST_FILES)) {
+    console.log(`${(ms / 1_000).toFixed(1).padStart(7)} s  ${pathOf(test.module)} > ${test.name}`);
   }
 }
 

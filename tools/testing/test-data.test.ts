@@ -7,6 +7,7 @@ test.each([
   ['tests/monitoring/a.test.ts', 'docs/operating/telemetry.md'],
   ['tests/docs/a.test.ts', 'CONTRIBUTING.md'],
   ['tests/sdk/a.nightly.test.ts', 'docs/locks.md'],
+  ['tests/sdk/a.release.test.ts', 'docs/locks.md'],
   ['packages/wire/src/a.test.ts', 'packages/wire/README.md'],
   ['packages/wire/src/a.test.ts', '../tmp/README.md'],
 ])('%s may read %s', (file, page) => {

@@ -27,11 +27,11 @@ function testDataOf(project: string): string[] {
 }
 
 /**
- * Says which of these Markdown files the test must declare, if any. Nightly tests may read all,
- * because no change selects them. All paths are relative to the repository's root.
+ * Says which of these Markdown files the test must declare, if any. Tests of the nightly and
+ * release tiers may read all, because no change selects them. Paths are relative to the root.
  */
 export function undeclaredPages(testFile: string, paths: readonly string[]): string | undefined {
-  if (paths.length === 0 || tierOf(testFile) === 'nightly') return undefined;
+  if (paths.length === 0 || ['nightly', 'release'].includes(tierOf(testFile))) return undefined;
   const project = PROJECT_ROOT.exec(testFile)![0];
   const declared = [`${project}/**`, ...testDataOf(project)];
   const missing = paths.filter((path) => !NO_PAGE.test(path) && !declared.some((glob) => matchesGlob(path, glob)));

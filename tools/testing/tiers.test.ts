@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { hasCiModuleTag, projectOf, tierOf } from './tiers.js';
+import { projectOf, runsIn, tierOf } from './tiers.js';
 
 it.each([
   ['packages/new/src/new.test.ts', 'quick'],
@@ -9,22 +9,27 @@ it.each([
   ['tests/new/new.test.ts', 'ci'],
   ['tests/server-cases/new.test.ts', 'ci'],
   ['tests/upgrade/upgrade.test.ts', 'ci'],
-  ['tests/cli/examples.nightly.test.ts', 'nightly'],
+  ['tests/cli/undo.nightly.test.ts', 'nightly'],
+  ['tests/cli/examples.release.test.ts', 'release'],
 ])('%s runs in the tier %s', (path, tier) => {
   expect(tierOf(path)).toBe(tier);
 });
 
 it.each([
-  ['tests/sdk/contract/busy-client.test.ts', true],
-  ['tests/sdk/contract/contract.test.ts', false],
-  ['packages/client-sdk/src/client/client.test.ts', false],
-])('npm test leaves out all of %s: %s', (path, isLeftOut) => {
-  expect(hasCiModuleTag(path)).toBe(isLeftOut);
+  ['tests/sdk/contract/busy-client.test.ts', ['quick+slow']],
+  ['tests/sdk/contract/contract.test.ts', ['quick', 'quick+slow']],
+  ['packages/wire/src/utf8.test.ts', ['quick', 'quick+slow', 'nightly']],
+  ['packages/consensus/src/memory/memory-log-store.test.ts', ['quick+slow', 'nightly']],
+  ['tests/upgrade/upgrade.test.ts', ['ci']],
+  ['tests/cli/undo.nightly.test.ts', ['nightly']],
+  ['tests/cli/examples.release.test.ts', ['release']],
+])('%s is loaded in the modes %j', (path, modes) => {
+  expect(['quick', 'quick+slow', 'ci', 'nightly', 'release'].filter((mode) => runsIn(mode, path))).toEqual(modes);
 });
 
 it.each([
   ['tools/testing/tiers.test.ts', 'unit'],
-  ['tests/cli/examples.nightly.test.ts', 'integration'],
+  ['tests/cli/examples.release.test.ts', 'integration'],
   ['packages/simulator/src/world/simulation.test.ts', 'planted'],
   ['packages/client-sdk/src/engine/stream/retry-pause.test.ts', 'sources'],
   ['packages/client-sdk/src/client/typed-znode/update-znode.test.ts', 'timers'],

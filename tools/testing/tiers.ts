@@ -8,8 +8,8 @@ import { fileURLToPath } from 'node:url';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 
-/** `quick` is `npm test`, `ci` is what `.ci/run` adds, and `nightly` is `npm run test:nightly`. */
-export const TIERS = ['quick', 'ci', 'nightly'] as const;
+/** `quick` is `npm test`, and `ci` is what `.ci/run` adds. It takes the others as arguments. */
+export const TIERS = ['quick', 'ci', 'nightly', 'release'] as const;
 export type Tier = (typeof TIERS)[number];
 /** Projects start in alphabetical order, so the short unit tests fill the end of a run. */
 export const PROJECTS = [
@@ -23,12 +23,13 @@ export const PROJECTS = [
 ] as const;
 export type Project = (typeof PROJECTS)[number];
 
-/**
- * Tags that move tests of a quick file to the ci tier. A `variant` repeats another test with other
- * settings, and a `slow` one takes too long for `npm test`. Unlike the files of the ci tier, these
- * tests also run on Windows and macOS.
- */
-export const CI_TAGS = ['variant', 'slow'];
+/** The tag that moves a test to the next tier: from quick to ci, or from ci to nightly. */
+export const SLOW_TAG = 'slow';
+
+/** @param mode - Vitest's `--mode`: tiers, joined by `+`. */
+export function leavesOutSlowTests(mode: string): boolean {
+  return mode === 'quick' || mode === 'ci';
+}
 
 const isWindows = process.platform === 'win32';
 
@@ -52,15 +53,18 @@ export function tierOf(path: string): Tier {
   return named ?? (/^tests\/(?!(?:auth|sdk|server)\/)/.test(path) ? 'ci' : 'quick');
 }
 
-/** Whether a whole file has one of the `CI_TAGS`, so that `npm test` need not load it. */
-export function hasCiModuleTag(path: string): boolean {
-  const tags = readFileSync(join(ROOT, path), 'utf8').matchAll(/^\/\/ @module-tag (\S+)/gm);
-  return [...tags].some(([, tag = '']) => CI_TAGS.includes(tag));
-}
+const ALL_SLOW_CODE = /^\/\/ @module-tag slow$/m;
+const SLOW_CODE = /'slow'|@module-tag slow/;
+const SEEDED_CODE = /^import .*(?:'fast-check'|\/seeds'|\/new-seeds\.js')|\bsample\(\w+, \w+, \w+\)/m;
 
-/** Whether the nightly tier repeats a file of another tier, with its full sample. */
-export function takesSample(path: string): boolean {
-  return readFileSync(join(ROOT, path), 'utf8').includes("inject('isFullSample')");
+/** Whether a run in this mode loads a file. */
+export function runsIn(mode: string, path: string): boolean {
+  const tier = tierOf(path);
+  const has = (code: RegExp): boolean => code.test(readFileSync(join(ROOT, path), 'utf8'));
+  if (mode.split('+').includes(tier)) return !leavesOutSlowTests(mode) || !has(ALL_SLOW_CODE);
+  if (mode !== 'nightly' || tier === 'release') return false;
+  // Only the nightly tier has new seeds, so it repeats the random tests of the tiers before it.
+  return has(SEEDED_CODE) || (tier === 'ci' && has(SLOW_CODE));
 }
 
 /** These replace the global timers or measure the heap, so other files' leftovers disturb them. */

@@ -5,6 +5,7 @@
  * it, and must report no damage.
  */
 import { BlockMaker, pattern } from '@zkl/consensus/testing';
+import { sample } from '@zkl/dev-tools/sample';
 import { describe, expect, it } from 'vitest';
 import { SECTOR_BYTES } from './base/format.js';
 import type { CrashFate } from './disk/memory-file.js';
@@ -41,11 +42,9 @@ function smallScenario(): Step[] {
 }
 
 /**
- * With `ZKL_CRASH=all`, every byte of every write is a crash point. Otherwise only every `STRIDE`th
- * byte is, and those within `ENDS_BYTES` of either end of a write.
+ * Every `STRIDE`th byte is a crash point, and those within `ENDS_BYTES` of either end of a write.
+ * With `SAMPLE=1000`, every byte is.
  */
-const EVERY = process.env['ZKL_CRASH'] === 'all';
-/** The sample of byte offsets to crash at. */
 const [STRIDE, ENDS_BYTES] = [23, 12];
 
 /**
@@ -54,9 +53,8 @@ const [STRIDE, ENDS_BYTES] = [23, 12];
 function cutsOf({ operation }: CrashPoint): number[] {
   const length = operation.bytes ?? 0;
   const counts = Array.from({ length: length + 1 }, (_, count) => count);
-  if (EVERY) return counts;
   const isFill = operation.path.endsWith('.tmp') && length >= 4_096;
-  const stride = isFill ? 701 : STRIDE;
+  const stride = Math.ceil((isFill ? 701 : STRIDE) / sample(1));
   const ends = isFill ? 1 : ENDS_BYTES;
   return counts.filter((count) => count % stride === 0 || count <= ends || count >= length - ends);
 }
@@ -76,7 +74,7 @@ function fatesOf(point: CrashPoint): CrashFate[] {
 
 describe('a power failure', () => {
   it('at any byte of a write, or any sync, leaves a valid state and no damage', async () => {
-    const tally = new Tally('crash-every-byte');
+    const tally = new Tally();
     for (const [at, point] of (await trace(smallScenario())).entries()) {
       const { kind, path } = point.operation;
       for (const fate of fatesOf(point)) {
@@ -85,7 +83,6 @@ describe('a power failure', () => {
         tally.add(kind, await check(device, point, `crash ${at}, ${JSON.stringify(fate)}`));
       }
     }
-    tally.write();
     // Check that the run covered every kind of disk operation, and every outcome.
     for (const kind of ['write', 'sync', 'rename', 'remove', 'syncFolder'])
       expect(tally.of(kind), kind).toBeGreaterThan(4);

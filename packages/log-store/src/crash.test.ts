@@ -1,8 +1,10 @@
+// @module-tag slow
 import { BlockMaker, pattern } from '@zkl/consensus/testing';
 import { compareZxid, endOf, sameZxid, ZXID_ZERO, type LogWrite, type Zxid } from '@zkl/consensus';
+import { sample } from '@zkl/dev-tools/sample';
 import { firstSeed, seedRange } from '@zkl/dev-tools/seeds';
 import fc from 'fast-check';
-import { describe, expect, inject, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import type { MemoryDisk } from './disk/memory-disk.js';
 import { check, type Step, trace } from './testing/test-crash.js';
 import { storeOn, TINY } from './testing/test-store.js';
@@ -61,7 +63,7 @@ describe('a crash', () => {
     const points = await trace(scenario());
     expect(points.length).toBeGreaterThan(200);
     for (const [at, point] of points.entries()) {
-      for (const seed of seedRange(inject('isShortRun') ? 1 : 4)) {
+      for (const seed of seedRange(sample(4))) {
         const device = point.device.fork({});
         device.crash(seeded(at * 31 + seed));
         await check(device, point, `crash ${at}, seed ${seed}`);
@@ -69,25 +71,21 @@ describe('a crash', () => {
     }
   });
 
-  it(
-    'that tears all writes in flight together leaves the state before or after the step',
-    { tags: 'variant' },
-    async () => {
-      const points = (await trace(scenario())).filter(({ inFlight }) => inFlight.length > 1);
-      expect(points.length).toBeGreaterThan(0);
-      for (const point of points) {
-        const shortestBytes = Math.min(...point.inFlight.map(({ bytes = 0 }) => bytes));
-        for (const share of [0.1, 0.5, 0.9]) {
-          const under = { kind: 'bytes', count: Math.floor(shortestBytes * share) } as const;
-          const device = point.device.fork({});
-          device.crashAt(point.operation.path, { keepsUnsynced: true, under, tearsAll: true });
-          await check(device, point, `${point.inFlight.length} writes torn after ${under.count} bytes`);
-        }
+  it('that tears all writes in flight together leaves the state before or after the step', async () => {
+    const points = (await trace(scenario())).filter(({ inFlight }) => inFlight.length > 1);
+    expect(points.length).toBeGreaterThan(0);
+    for (const point of points) {
+      const shortestBytes = Math.min(...point.inFlight.map(({ bytes = 0 }) => bytes));
+      for (const share of [0.1, 0.5, 0.9]) {
+        const under = { kind: 'bytes', count: Math.floor(shortestBytes * share) } as const;
+        const device = point.device.fork({});
+        device.crashAt(point.operation.path, { keepsUnsynced: true, under, tearsAll: true });
+        await check(device, point, `${point.inFlight.length} writes torn after ${under.count} bytes`);
       }
-    },
-  );
+    }
+  });
 
-  it('of the process, at any operation, leaves the state before or after the step', { tags: 'variant' }, async () => {
+  it('of the process, at any operation, leaves the state before or after the step', async () => {
     for (const [at, point] of (await trace(scenario())).entries()) {
       const device = point.device.fork({});
       device.kill();
@@ -95,7 +93,7 @@ describe('a crash', () => {
     }
   });
 
-  it('during recovery from an earlier crash still leaves a valid state', { tags: 'variant' }, async () => {
+  it('during recovery from an earlier crash still leaves a valid state', async () => {
     const points = await trace(scenario());
     for (const [at, point] of points.entries()) {
       if (at % 7 !== 0) continue;
@@ -108,28 +106,21 @@ describe('a crash', () => {
     }
   });
 
-  it(
-    'during a random sequence of operations leaves the state before or after one of them',
-    { tags: 'variant' },
-    async () => {
-      const steps = fc.array(
-        fc.record({ dice: fc.nat(99), size: fc.nat(900), count: fc.integer({ min: 1, max: 4 }) }),
-        {
-          minLength: 1,
-          maxLength: 12,
-        },
-      );
-      await fc.assert(
-        fc.asyncProperty(steps, fc.integer(), async (dice, seed) => {
-          for (const point of await trace(stepsFrom(dice))) {
-            point.device.crash(seeded(seed));
-            await check(point.device, point, 'random steps');
-          }
-        }),
-        { numRuns: 15 },
-      );
-    },
-  );
+  it('during a random sequence of operations leaves the state before or after one of them', async () => {
+    const steps = fc.array(fc.record({ dice: fc.nat(99), size: fc.nat(900), count: fc.integer({ min: 1, max: 4 }) }), {
+      minLength: 1,
+      maxLength: 12,
+    });
+    await fc.assert(
+      fc.asyncProperty(steps, fc.integer(), async (dice, seed) => {
+        for (const point of await trace(stepsFrom(dice))) {
+          point.device.crash(seeded(seed));
+          await check(point.device, point, 'random steps');
+        }
+      }),
+      { numRuns: 15 },
+    );
+  });
 });
 
 async function recoveryPoints(device: MemoryDisk): Promise<MemoryDisk[]> {

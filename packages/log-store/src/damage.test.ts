@@ -1,39 +1,42 @@
 import { compareZxid } from '@zkl/consensus';
 import { BlockMaker, type ComparableBlock } from '@zkl/consensus/testing';
-import { firstInQuickTier } from '@zkl/dev-tools/quick-tier';
-import { describe, expect, inject, it } from 'vitest';
+import { sample } from '@zkl/dev-tools/sample';
+import { describe, expect, it } from 'vitest';
 import { HARD_STATE_FILE, sequenceOf, SEGMENT_HEADER_BYTES, snapshotZxidOf } from './base/format.js';
 import { MemoryDisk } from './disk/memory-disk.js';
 import { Tally } from './testing/test-tally.js';
 import { type Contents, fillDirectory, DIRECTORY, openAndRead } from './testing/test-store.js';
 
 /** An odd stride still flips each of the eight bits. */
-const SAMPLE_STRIDE = inject('isShortRun') ? 45 : 9;
-const STRIDE = inject('isFullSample') || process.env['ZKL_CRASH'] === 'all' ? 1 : SAMPLE_STRIDE;
+const STRIDE = Math.ceil(45 / sample(1, 5, 45)) | 1;
+/** Zeroed space is sampled more sparsely. */
+const ZERO_STRIDE = Math.ceil(13 / sample(1));
 
 describe('one flipped bit', () => {
-  it('in any file is harmless or reported as damage, and never yields wrong data', async () => {
-    const device = new MemoryDisk();
-    const before = await fillDirectory(device);
-    const tally = new Tally('flip-every-byte');
-    for (const path of device.files) {
-      const bytes = device.contents(path);
-      for (let at = 0; at < bytes.byteLength; at += STRIDE) {
-        // In zeroed space, flip only every 13th byte, unless `ZKL_CRASH=all` asks for all of them.
-        if (process.env['ZKL_CRASH'] !== 'all' && bytes[at] === 0 && at % 13 !== 0) continue;
-        const copy = device.fork();
-        copy.flipBit(path, at, at % 8);
-        const outcome = await recoverAndCheck(copy, before, `${path} at ${at}`);
-        tally.add(path.replace(/.*\/|-.*/g, ''), outcome);
+  it(
+    'in any file is harmless or reported as damage, and never yields wrong data',
+    { tags: 'slow', timeout: 3_600_000 },
+    async () => {
+      const device = new MemoryDisk();
+      const before = await fillDirectory(device);
+      const tally = new Tally();
+      for (const path of device.files) {
+        const bytes = device.contents(path);
+        for (let at = 0; at < bytes.byteLength; at += STRIDE) {
+          if (bytes[at] === 0 && at % ZERO_STRIDE !== 0) continue;
+          const copy = device.fork();
+          copy.flipBit(path, at, at % 8);
+          const outcome = await recoverAndCheck(copy, before, `${path} at ${at}`);
+          tally.add(path.replace(/.*\/|-.*/g, ''), outcome);
+        }
       }
-    }
-    tally.write();
-    // Both outcomes must occur, or the test would pass without checking anything.
-    expect(tally.of('log', 'refused')).toBeGreaterThan(1000 / STRIDE);
-    expect(tally.of('log', 'same')).toBeGreaterThan(100 / STRIDE);
-    expect(tally.of('hard', 'refused')).toBe(0);
-    expect(tally.of('snapshot', 'same')).toBeGreaterThan(100 / STRIDE);
-  }, 3_600_000);
+      // Both outcomes must occur, or the test would pass without checking anything.
+      expect(tally.of('log', 'refused')).toBeGreaterThan(1000 / STRIDE);
+      expect(tally.of('log', 'same')).toBeGreaterThan(100 / STRIDE);
+      expect(tally.of('hard', 'refused')).toBe(0);
+      expect(tally.of('snapshot', 'same')).toBeGreaterThan(100 / STRIDE);
+    },
+  );
 
   it('in each of the two hard state copies is reported as damage', async () => {
     const device = new MemoryDisk();
@@ -89,7 +92,7 @@ async function recoverAndCheck(device: MemoryDisk, before: Contents, where: stri
 
 describe('a log that ends early', () => {
   /** Cuts off the last non-empty segment at every byte, by shortening the file or by zeroing it. */
-  it.each(firstInQuickTier(['cut', 'zeroed'] as const))(
+  it.each((['cut', 'zeroed'] as const).slice(0, sample(1, Infinity)))(
     'is recovered when it is %s at any byte, and loses only the torn tail',
     async (how) => {
       const device = new MemoryDisk();

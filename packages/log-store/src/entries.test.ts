@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import { COUNTER_MAX, joinOperations, ZXID_ZERO, type Zxid } from '@zkl/consensus';
 import { BlockMaker } from '@zkl/consensus/testing';
-import { firstInQuickTier } from '@zkl/dev-tools/quick-tier';
+import { sample } from '@zkl/dev-tools/sample';
 import { seedRange } from '@zkl/dev-tools/seeds';
 import { expect, test } from 'vitest';
 import { MemoryDisk } from './disk/memory-disk.js';
@@ -19,7 +19,7 @@ async function textsOf(store: FileLogStore, after?: Zxid): Promise<string[]> {
   return texts;
 }
 
-test.each(firstInQuickTier(seedRange(4)))(
+test.each(seedRange(sample(1, 4)))(
   'entries survive reused buffers, refusals, snapshots and restarts, seed %i',
   async (seed) => {
     let state = seed;

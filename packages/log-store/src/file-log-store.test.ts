@@ -2,32 +2,33 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { logStoreSuite } from '@zkl/consensus/testing';
-import { describe, inject } from 'vitest';
+import { sample } from '@zkl/dev-tools/sample';
+import { describe } from 'vitest';
 import { FileLogStore } from './file-log-store.js';
 import { MemoryDisk } from './disk/memory-disk.js';
 
 const tiny = { segmentBytes: 8192, cacheBytes: 4000, logRetainedBytes: 10_000, indexEveryBytes: 1000 };
 
-const SEEDS = inject('isFullSample') ? 20 : inject('isShortRun') ? 1 : 4;
+const SEEDS = sample(1, 4, 20);
 
 const testStore: typeof logStoreSuite = (name, makeData) => logStoreSuite(name, makeData, SEEDS, { strict: true });
 
-testStore('FileLogStore on real files', async () => {
-  const directory = await mkdtemp(join(tmpdir(), 'zkl-log-store-'));
-  return {
-    // Use larger segments than in the in-memory tests, because each new segment costs real syncs.
-    create: () => new FileLogStore({ folder: directory, ...tiny, segmentBytes: 65_536 }),
-    dispose: () => rm(directory, { recursive: true }),
-  };
+testStore('FileLogStore in memory', () => {
+  const device = new MemoryDisk();
+  return Promise.resolve({
+    create: () => new FileLogStore({ folder: '/data', disk: device.attach(), ...tiny }),
+    dispose: () => Promise.resolve(),
+  });
 });
 
-describe('on a simulated disk', { tags: 'variant' }, () => {
-  testStore('FileLogStore in memory', () => {
-    const device = new MemoryDisk();
-    return Promise.resolve({
-      create: () => new FileLogStore({ folder: '/data', disk: device.attach(), ...tiny }),
-      dispose: () => Promise.resolve(),
-    });
+describe('with other disks and settings', { tags: 'slow' }, () => {
+  testStore('FileLogStore on real files', async () => {
+    const directory = await mkdtemp(join(tmpdir(), 'zkl-log-store-'));
+    return {
+      // Use larger segments than in the in-memory tests, because each new segment costs real syncs.
+      create: () => new FileLogStore({ folder: directory, ...tiny, segmentBytes: 65_536 }),
+      dispose: () => rm(directory, { recursive: true }),
+    };
   });
 
   logStoreSuite(

@@ -3,7 +3,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { encodeSnapshotPrefix, endOf, formatZxid, type Block, type LoggedMemberList } from '@zkl/consensus';
 import { BlockMaker, pattern, sampleMemberList } from '@zkl/consensus/testing';
-import { firstInQuickTier } from '@zkl/dev-tools/quick-tier';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { openDataFolder } from './data-directory.js';
 import { snapshotName } from './base/format.js';
@@ -49,8 +48,9 @@ function flipBitIn(device: MemoryDisk, block: Block): void {
 }
 
 describe('the recovered member lists', () => {
-  it.each(firstInQuickTier(['block', 'snapshot']))(
+  it.each(['block', 'snapshot'])(
     'match the log after a crash at any step, if the first list is in a %s',
+    { tags: 'slow' },
     async (first) => {
       const crashes: MemoryDisk[] = [];
       let isRecording = false;

@@ -6,7 +6,6 @@ import { join } from 'node:path';
 import { createClient } from '@connectrpc/connect';
 import { createConnectTransport } from '@connectrpc/connect-node';
 import { jsonCodec, liveValue } from '@zkl/client-sdk';
-import { firstInQuickTier } from '@zkl/dev-tools/quick-tier';
 import { LogStoreError, openDataFolder } from '@zkl/log-store';
 import { RegisterService } from '@zkl/protocol';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -65,7 +64,7 @@ async function freePort(): Promise<number> {
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
 describe('createServer', () => {
-  it('starts, serves, stops, and finds its data again', async () => {
+  it('starts, serves, stops, and finds its data again', { tags: 'slow' }, async () => {
     const first = await start();
     expect(first.status()).toMatchObject({ role: 'leading', serving: true, epoch: 1, serverId: 1, clusterId: 'zkl' });
     await registerOf(first).write({ value: bytes('kept') });
@@ -76,7 +75,7 @@ describe('createServer', () => {
     expect(second.status().epoch).toBe(2);
   });
 
-  it('finds its data again when it was dropped and not stopped', async () => {
+  it('finds its data again when it was dropped and not stopped', { tags: 'slow' }, async () => {
     const first = await start();
     await registerOf(first).write({ value: bytes('kept') });
     await first.stop({ graceful: false });
@@ -188,12 +187,10 @@ describe('a server that cannot start', () => {
     await registerOf(first).write({ value: bytes('undisturbed') });
   });
 
-  it.each(
-    firstInQuickTier([
-      ['another server', { serverId: 2 }],
-      ['another cluster', { clusterId: 'other' }],
-    ]),
-  )('leaves a data folder alone that belongs to %s', async (_name, other) => {
+  it.each([
+    ['another server', { serverId: 2 }],
+    ['another cluster', { clusterId: 'other' }],
+  ])('leaves a data folder alone that belongs to %s', { tags: 'slow' }, async (_name, other) => {
     await (await start()).stop();
     expect(await codeOf(start(other))).toMatchObject({ code: 'DATA_FOLDER_FOREIGN', exitCode: 2 });
     await start();

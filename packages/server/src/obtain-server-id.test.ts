@@ -32,7 +32,7 @@ async function joinWith(replies: MemberReply[], stored?: number, timeoutMs?: num
 
 const busy: MemberReply = { kind: 'retry', message: 'a change is in progress' };
 
-it('repeats the announcement until the leader has assigned an id', async () => {
+it('repeats the announcement until the leader has assigned an id', { tags: 'slow' }, async () => {
   expect(await joinWith([busy, { kind: 'unknown', message: '' }, { kind: 'done', id: 4 }])).toBe(4);
 });
 

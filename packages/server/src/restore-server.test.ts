@@ -41,24 +41,28 @@ async function twoMembers() {
   return { other, members: { 1: own.address, 2: other.address } };
 }
 
-it('writes the state with a new UUID and epoch, without its sessions and the time of a wrong clock', async () => {
-  const opening: Command = { kind: 'sessionOpen', timeoutMs: 1_000, secretHash: new Uint8Array(32) };
-  const history = { id: Buffer.from(OLD_UUID, 'hex') };
-  const log = new TestLog(1).add([{ kind: 'raiseLevel', level: 1, limits: STATE.firstLimits, history }]);
-  await writeBackup(from, log.add(Array<Command>(300).fill(opening), { timeMs: Date.UTC(2999, 0) }).stateAt());
-  const report = await restore();
-  expect(report).toMatchObject({ znodes: 2, sessionsEnded: 300, level: 1, parentHistory: OLD_UUID });
-  expect(report.warnings).toEqual([expect.stringContaining('--after-epoch')]);
-  expect(steps).toEqual([expect.stringContaining(from)]);
+it(
+  'writes the state with a new UUID and epoch, without its sessions and the time of a wrong clock',
+  { tags: 'slow' },
+  async () => {
+    const opening: Command = { kind: 'sessionOpen', timeoutMs: 1_000, secretHash: new Uint8Array(32) };
+    const history = { id: Buffer.from(OLD_UUID, 'hex') };
+    const log = new TestLog(1).add([{ kind: 'raiseLevel', level: 1, limits: STATE.firstLimits, history }]);
+    await writeBackup(from, log.add(Array<Command>(300).fill(opening), { timeMs: Date.UTC(2999, 0) }).stateAt());
+    const report = await restore();
+    expect(report).toMatchObject({ znodes: 2, sessionsEnded: 300, level: 1, parentHistory: OLD_UUID });
+    expect(report.warnings).toEqual([expect.stringContaining('--after-epoch')]);
+    expect(steps).toEqual([expect.stringContaining(from)]);
 
-  const { snapshots, hardState, memberLists } = await readStoppedFolder(dataFolder);
-  expect([hardState, memberLists]).toMatchObject([{ acceptedEpoch: report.epoch, currentEpoch: 0 }, []]);
-  const [state, snapshot] = [new ZnodeStateMachine(), await snapshots[0]!.open()];
-  await state.restore(snapshot.chunks).finally(() => snapshot.close());
-  const uuids = [state.rules.historyId!, state.rules.parentId!].map((id) => Buffer.from(id).toString('hex'));
-  expect(uuids).toEqual([report.history, OLD_UUID]);
-  expect(state.timeMs).toBeLessThanOrEqual(Date.now());
-});
+    const { snapshots, hardState, memberLists } = await readStoppedFolder(dataFolder);
+    expect([hardState, memberLists]).toMatchObject([{ acceptedEpoch: report.epoch, currentEpoch: 0 }, []]);
+    const [state, snapshot] = [new ZnodeStateMachine(), await snapshots[0]!.open()];
+    await state.restore(snapshot.chunks).finally(() => snapshot.close());
+    const uuids = [state.rules.historyId!, state.rules.parentId!].map((id) => Buffer.from(id).toString('hex'));
+    expect(uuids).toEqual([report.history, OLD_UUID]);
+    expect(state.timeMs).toBeLessThanOrEqual(Date.now());
+  },
+);
 
 it('starts above `afterEpoch`, and above the epoch of the data that it replaces', async () => {
   const first = await restore({ afterEpoch: 500_000 });

@@ -1,3 +1,4 @@
+import { roundsWithin } from '@zkl/dev-tools/sample';
 import { firstSeed } from '@zkl/dev-tools/seeds';
 import { describe, expect, it } from 'vitest';
 import { CORE_LEVEL } from './core/level.js';
@@ -8,24 +9,26 @@ import { WORLD_LEVEL } from './world/level.js';
 
 type Range = Pick<RunManyOptions<never>, 'from' | 'seeds' | 'liveness'>;
 
-const TIMEOUT_MS = 900_000;
-
 describe.each([false, true])("today's seeds, with liveness %s", (liveness) => {
   it.each([
-    ['core', 2_000, (range: Range) => runMany(CORE_LEVEL, range)],
+    ['core', 1, (range: Range) => runMany(CORE_LEVEL, range)],
     // The node level has no liveness mode.
-    ...(liveness ? [] : [['node', 100, (range: Range) => runMany(NODE_LEVEL, range)] as const]),
-    ['world', 40, (range: Range) => runMany(WORLD_LEVEL, range)],
-  ] as const)('keep every property at the %s level', { timeout: TIMEOUT_MS }, async (level, seeds, run) => {
+    ...(liveness ? [] : [['node', 1, (range: Range) => runMany(NODE_LEVEL, range)] as const]),
+    ['world', 2, (range: Range) => runMany(WORLD_LEVEL, range)],
+  ] as const)('keep every property at the %s level for %i min', async (level, minutes, run) => {
     const from = firstSeed();
+    let seeds = 0;
+    for (const round of roundsWithin(minutes)) {
+      const { failures } = await run({ from: from + round, seeds: 1, liveness });
+      expect(
+        failures.map(
+          ({ seed, failure }) => `${failure?.message ?? ''}; again: ${describeAgain(level, seed, { liveness })}`,
+        ),
+      ).toEqual([]);
+      seeds += 1;
+    }
     process.stdout.write(
-      `npm run vopr -- --level ${level} --from ${from} --seeds ${seeds}${liveness ? ' --liveness' : ''}\n`,
+      `Passed: npm run vopr -- --level ${level} --from ${from} --seeds ${seeds}${liveness ? ' --liveness' : ''}\n`,
     );
-    const { failures } = await run({ from, seeds, liveness });
-    expect(
-      failures.map(
-        ({ seed, failure }) => `${failure?.message ?? ''}; again: ${describeAgain(level, seed, { liveness })}`,
-      ),
-    ).toEqual([]);
   });
 });

@@ -1,6 +1,8 @@
+// @module-tag slow
+import { sample } from '@zkl/dev-tools/sample';
 import { firstSeed } from '@zkl/dev-tools/seeds';
 import fc from 'fast-check';
-import { describe, expect, inject, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import {
   encodeCommand,
   LEVEL_OF_MEMBERS,
@@ -582,47 +584,43 @@ describe('the state machine compared with a reference model', () => {
         expect(restored.digest).toBe(machine.digest);
         expectSame(restored, model);
       }),
-      { numRuns: inject('isShortRun') ? 10 : 100 },
+      { numRuns: sample(100) },
     );
   });
 
-  it(
-    'keeps results, changes and a snapshot in progress intact while memory is returned',
-    { tags: 'slow' },
-    async () => {
-      const history = new ChangeHistory({ changesMax: 5_000, bytesMax: 1 << 20 });
-      const feeder = new Feeder({ limits, history, slabBytes: TINY_SLAB_BYTES, snapshotSlotsPerStep: 1 });
-      const model = new Model(limits);
-      const results: Result[] = [];
-      const expected: Result[] = [];
-      const apply = (command: Command): void => {
-        results.push(feeder.apply(command));
-        expected.push(...model.apply([{ command }], feeder.epoch, feeder.counter, feeder.timeMs, feeder.leader));
-      };
-      const random = makeRandom(firstSeed());
-      const paths = Array.from({ length: 500 }, (_, i) => `/n${i}`);
-      for (const path of paths) apply({ kind: 'create', path, data: bytesOf(path.repeat(4)), mode: 'persistent' });
-      const full = dump(feeder.machine);
-      const snapshot = feeder.machine.snapshot();
-      const chunks: Uint8Array[] = [];
-      while (paths.length > 20) {
-        const path = paths.splice(random(paths.length), 1)[0]!;
-        const get = { kind: 'get', path } as const;
-        const remove = { kind: 'delete', path, expectedVersion: -1 } as const;
-        // The first transaction fails, and is rolled back.
-        apply({ kind: 'transaction', compares: [], then: [remove, get], else: [] });
-        apply({ kind: 'transaction', compares: [], then: [get, remove], else: [] });
-        if (paths.length % 10 === 0) chunks.push((snapshot.next().value as Uint8Array).slice());
-      }
-      for (const chunk of snapshot) chunks.push(chunk.slice());
-      expect(results).toEqual(expected);
-      expectSame(feeder.machine, model);
-      expectSameChanges(history, model);
-      const restored = new ZnodeStateMachine({ limits });
-      await restored.restore(stream(chunks));
-      expect(dump(restored)).toEqual(full);
-    },
-  );
+  it('keeps results, changes and a snapshot in progress intact while memory is returned', async () => {
+    const history = new ChangeHistory({ changesMax: 5_000, bytesMax: 1 << 20 });
+    const feeder = new Feeder({ limits, history, slabBytes: TINY_SLAB_BYTES, snapshotSlotsPerStep: 1 });
+    const model = new Model(limits);
+    const results: Result[] = [];
+    const expected: Result[] = [];
+    const apply = (command: Command): void => {
+      results.push(feeder.apply(command));
+      expected.push(...model.apply([{ command }], feeder.epoch, feeder.counter, feeder.timeMs, feeder.leader));
+    };
+    const random = makeRandom(firstSeed());
+    const paths = Array.from({ length: 500 }, (_, i) => `/n${i}`);
+    for (const path of paths) apply({ kind: 'create', path, data: bytesOf(path.repeat(4)), mode: 'persistent' });
+    const full = dump(feeder.machine);
+    const snapshot = feeder.machine.snapshot();
+    const chunks: Uint8Array[] = [];
+    while (paths.length > 20) {
+      const path = paths.splice(random(paths.length), 1)[0]!;
+      const get = { kind: 'get', path } as const;
+      const remove = { kind: 'delete', path, expectedVersion: -1 } as const;
+      // The first transaction fails, and is rolled back.
+      apply({ kind: 'transaction', compares: [], then: [remove, get], else: [] });
+      apply({ kind: 'transaction', compares: [], then: [get, remove], else: [] });
+      if (paths.length % 10 === 0) chunks.push((snapshot.next().value as Uint8Array).slice());
+    }
+    for (const chunk of snapshot) chunks.push(chunk.slice());
+    expect(results).toEqual(expected);
+    expectSame(feeder.machine, model);
+    expectSameChanges(history, model);
+    const restored = new ZnodeStateMachine({ limits });
+    await restored.restore(stream(chunks));
+    expect(dump(restored)).toEqual(full);
+  });
 });
 
 const cutLimits = { ...DEFAULT_LIMITS, clientRetentionMs: 40, repliesPerClientMax: 4 };
@@ -683,7 +681,7 @@ describe('a snapshot', () => {
           expect(copy.digest).toBe(feeder.machine.digest);
         },
       ),
-      { numRuns: inject('isShortRun') ? 10 : 100 },
+      { numRuns: sample(100) },
     );
   });
 });

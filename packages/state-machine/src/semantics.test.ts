@@ -88,7 +88,7 @@ describe('Create', () => {
     expect(feeder.machine.get('/null')).toMatchObject({ data: new Uint8Array(0) });
   });
 
-  it('a value at the size limit is accepted, and one byte more fails only that request', () => {
+  it('a value at the size limit is accepted, and one byte more fails only that request', { tags: 'slow' }, () => {
     const feeder = new Feeder();
     const largest = 'x'.repeat(DEFAULT_LIMITS.valueBytesMax);
     expect(feeder.create('/a', largest).kind).toBe('created');

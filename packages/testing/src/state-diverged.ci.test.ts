@@ -84,7 +84,7 @@ describe('a state that parted from that of the others', () => {
     expect(told.filter((line) => line.endsWith('begins_anew'))).toEqual([`${chosen.id} begins_anew`]);
   });
 
-  it('is mended after all when its server is killed on the way', { tags: 'variant' }, async () => {
+  it('is mended after all when its server is killed on the way', async () => {
     const spoiler = new Spoiler();
     const { logger, told } = events();
     await using cluster = await startTestCluster({
@@ -109,41 +109,37 @@ describe('a state that parted from that of the others', () => {
     expect(new TextDecoder().decode(data ?? undefined)).toBe('right');
   });
 
-  it.each(['one leader', 'a change of leader'])(
-    'is mended on one server after the other: %s',
-    { tags: 'variant' },
-    async (who) => {
-      const spoiler = new Spoiler();
-      const { logger, told } = events();
-      await using cluster = await startTestCluster({
-        servers: 5,
-        surroundings: (id) => spoiler.surroundings(id),
-        server: { logger },
-      });
-      const client = cluster.client();
-      const leader = await cluster.leader();
-      const chosen = cluster.servers.filter((server) => server !== leader).slice(0, 2);
-      for (const { id } of chosen) spoiler.spoil(id);
-      await client.create('/value', 'right');
-      if (who === 'a change of leader') {
-        await waitUntil('one begins', 20_000, () => told.some((line) => line.endsWith(' begins_anew')) || undefined);
-        await leader.kill();
-        await cluster.restart(leader.id);
-      }
-      const isMended = (id: ServerId): boolean => told.includes(`${id} state_agrees`);
-      await waitUntil('both agree again', 60_000, () => chosen.every(({ id }) => isMended(id)) || undefined);
-      await whenEqual(cluster);
-      const steps = told.filter((line) => /begins_anew|log_repaired/.test(line)).map((line) => line.split(' '));
-      const [first] = steps[0]!;
-      const second = String(chosen.find(({ id }) => String(id) !== first)!.id);
-      expect(steps).toEqual([
-        [first, 'begins_anew'],
-        [first, 'log_repaired'],
-        [second, 'begins_anew'],
-        [second, 'log_repaired'],
-      ]);
-    },
-  );
+  it.each(['one leader', 'a change of leader'])('is mended on one server after the other: %s', async (who) => {
+    const spoiler = new Spoiler();
+    const { logger, told } = events();
+    await using cluster = await startTestCluster({
+      servers: 5,
+      surroundings: (id) => spoiler.surroundings(id),
+      server: { logger },
+    });
+    const client = cluster.client();
+    const leader = await cluster.leader();
+    const chosen = cluster.servers.filter((server) => server !== leader).slice(0, 2);
+    for (const { id } of chosen) spoiler.spoil(id);
+    await client.create('/value', 'right');
+    if (who === 'a change of leader') {
+      await waitUntil('one begins', 20_000, () => told.some((line) => line.endsWith(' begins_anew')) || undefined);
+      await leader.kill();
+      await cluster.restart(leader.id);
+    }
+    const isMended = (id: ServerId): boolean => told.includes(`${id} state_agrees`);
+    await waitUntil('both agree again', 60_000, () => chosen.every(({ id }) => isMended(id)) || undefined);
+    await whenEqual(cluster);
+    const steps = told.filter((line) => /begins_anew|log_repaired/.test(line)).map((line) => line.split(' '));
+    const [first] = steps[0]!;
+    const second = String(chosen.find(({ id }) => String(id) !== first)!.id);
+    expect(steps).toEqual([
+      [first, 'begins_anew'],
+      [first, 'log_repaired'],
+      [second, 'begins_anew'],
+      [second, 'log_repaired'],
+    ]);
+  });
 
   it('is told, and nobody begins anew, when no state has a majority', async () => {
     const spoiler = new Spoiler();

@@ -13,7 +13,7 @@ function hold(client: Client): Promise<Held> {
   });
 }
 
-test('crash frees the locks of one client, which sends nothing more', async () => {
+test('crash frees the locks of one client, which sends nothing more', { tags: 'slow' }, async () => {
   await using cluster = await startTestCluster({ servers: 1, timeoutMs });
   const [first, second] = [cluster.client({ timeoutMs }), cluster.client({ timeoutMs })];
   const held = await hold(first);

@@ -1,5 +1,6 @@
+import { sample } from '@zkl/dev-tools/sample';
 import fc from 'fast-check';
-import { describe, expect, inject, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { encodeCommand, isValidWriteId, type CommandTags } from './command-codec.js';
 import { decodeCommand } from './command-decoder.js';
 import { CommandReader } from './command-reader.js';
@@ -60,7 +61,7 @@ describe('the command codec', () => {
         buffer.set(bytes, offset);
         expect(decodeCommand(buffer, offset, bytes.length)).toEqual({ command: written, ...tags });
       }),
-      { numRuns: inject('isShortRun') ? 200 : 1000 },
+      { numRuns: sample(200, 1000) },
     );
   });
 
@@ -72,7 +73,7 @@ describe('the command codec', () => {
         const decoded = decodeCommand(bytes);
         if (decoded !== undefined) expect([...encodeCommand(decoded.command, decoded)]).toEqual([...bytes]);
       }),
-      { numRuns: inject('isShortRun') ? 400 : 2000 },
+      { numRuns: sample(400, 2000) },
     );
   });
 
@@ -88,7 +89,7 @@ describe('the command codec', () => {
         if (decoded !== undefined) expect(isCommand).toBe(true);
         expect(reader.listCount).toBeLessThanOrEqual(60);
       }),
-      { numRuns: inject('isShortRun') ? 1000 : 5000 },
+      { numRuns: sample(1000, 5000) },
     );
   });
 
@@ -100,7 +101,7 @@ describe('the command codec', () => {
     }
   });
 
-  it('refuses every command that is cut off, except where data run to the end', () => {
+  it('refuses every command that is cut off, except where data run to the end', { tags: 'slow' }, () => {
     fc.assert(
       fc.property(tagged, ({ command: written, tags }) => {
         const runsOn =

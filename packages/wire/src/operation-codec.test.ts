@@ -1,5 +1,6 @@
+import { sample } from '@zkl/dev-tools/sample';
 import fc from 'fast-check';
-import { describe, expect, inject, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { ByteWriter } from './byte-writer.js';
 import { encodeCommand } from './command-codec.js';
 import { appendEncodedWrite, appendOperation, appendWrite } from './operation-codec.js';
@@ -135,7 +136,7 @@ describe('the operations of a session stream', () => {
       fc.property(items, (list) => {
         expect(decode(encode(list), reader)).toEqual(list);
       }),
-      { numRuns: inject('isShortRun') ? 100 : 500 },
+      { numRuns: sample(100, 500) },
     );
   });
 
@@ -158,7 +159,7 @@ describe('the operations of a session stream', () => {
         const list = decode(bytes);
         if (list !== undefined) expect(list.length).toBeLessThanOrEqual(bytes.length);
       }),
-      { numRuns: inject('isShortRun') ? 1000 : 5000 },
+      { numRuns: sample(1000, 5000) },
     );
   });
 

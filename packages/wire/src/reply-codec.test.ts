@@ -1,5 +1,6 @@
+import { sample } from '@zkl/dev-tools/sample';
 import fc from 'fast-check';
-import { describe, expect, inject, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { ByteWriter } from './byte-writer.js';
 import { ERROR_CODE_NAMES } from './error-codes.js';
 import type { Reply, SingleReply } from './replies.js';
@@ -79,7 +80,7 @@ describe('the replies of a session stream', () => {
       fc.property(fc.array(reply, { maxLength: 8 }), (replies) => {
         expect(decodeReplies(encode(replies))).toEqual(replies);
       }),
-      { numRuns: inject('isShortRun') ? 100 : 500 },
+      { numRuns: sample(100, 500) },
     );
   });
 
@@ -105,7 +106,7 @@ describe('the replies of a session stream', () => {
         expect(() => decodeReply(input, 0, input.length)).not.toThrow();
         expect(() => decodeReplies(input)).not.toThrow();
       }),
-      { numRuns: inject('isShortRun') ? 600 : 3000 },
+      { numRuns: sample(600, 3000) },
     );
   });
 

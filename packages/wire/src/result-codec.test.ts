@@ -1,5 +1,6 @@
+import { sample } from '@zkl/dev-tools/sample';
 import fc from 'fast-check';
-import { describe, expect, inject, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { decodeResult, encodeResult } from './result-codec.js';
 import { ResultEncoder } from './result-encoder.js';
 import { result } from './testing/arbitraries.js';
@@ -10,7 +11,7 @@ describe('the result codec', () => {
       fc.property(result, (written) => {
         expect(decodeResult(encodeResult(written))).toEqual(written);
       }),
-      { numRuns: inject('isShortRun') ? 100 : 500 },
+      { numRuns: sample(100, 500) },
     );
   });
 
@@ -24,7 +25,7 @@ describe('the result codec', () => {
         const encoded = written.map((one) => encoder.encode(one));
         encoded.forEach((bytes, i) => expect(Buffer.compare(bytes, encodeResult(written[i]!))).toBe(0));
       }),
-      { numRuns: inject('isShortRun') ? 6 : 30 },
+      { numRuns: sample(6, 30) },
     );
   });
 
@@ -47,7 +48,7 @@ describe('the result codec', () => {
       fc.property(tagged, (bytes) => {
         expect(() => decodeResult(bytes)).not.toThrow();
       }),
-      { numRuns: inject('isShortRun') ? 400 : 2000 },
+      { numRuns: sample(400, 2000) },
     );
   });
 

@@ -1,6 +1,7 @@
-import { firstInQuickTier } from '@zkl/dev-tools/quick-tier';
+import { CODE_POINT } from '@zkl/dev-tools/code-point';
+import { sample } from '@zkl/dev-tools/sample';
 import fc from 'fast-check';
-import { describe, expect, inject, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { ByteWriter } from './byte-writer.js';
 import { countCodePoints, readUtf8, utf8Length, writeUtf8 } from './utf8.js';
 
@@ -14,13 +15,13 @@ describe('UTF-8', () => {
   it('is written as TextEncoder writes it, lone surrogates included', { tags: 'slow' }, () => {
     const units = fc.array(fc.integer({ min: 0, max: 0xffff })).map((codes) => String.fromCharCode(...codes));
     fc.assert(
-      fc.property(fc.oneof(units, fc.string({ unit: 'binary' })), (text) => {
+      fc.property(fc.oneof(units, fc.string({ unit: CODE_POINT })), (text) => {
         expect([...encode(text)]).toEqual([...new TextEncoder().encode(text)]);
       }),
     );
   });
 
-  it.each(firstInQuickTier(['a', 'é', '€', '😀', '\ud800']))(
+  it.each(['a', 'é', '€', '😀', '\ud800'].slice(0, sample(1, Infinity)))(
     'has its length before it, for any number of %j',
     (unit) => {
       for (let count = 0; count < 140; count += 1) {
@@ -36,7 +37,7 @@ describe('UTF-8', () => {
 
   it('is read back as it was written', () => {
     fc.assert(
-      fc.property(fc.string({ unit: 'binary' }), (text) => {
+      fc.property(fc.string({ unit: CODE_POINT }), (text) => {
         const bytes = encode(text);
         expect(readUtf8(bytes, 0, bytes.length)).toBe(text);
         expect(countCodePoints(bytes, 0, bytes.length)).toBe([...text].length);
@@ -83,7 +84,7 @@ describe('UTF-8', () => {
         }
         expect(countCodePoints(bytes, 0, bytes.length)).toBe(expected);
       }),
-      { numRuns: inject('isShortRun') ? 600 : 3000 },
+      { numRuns: sample(600, 3000) },
     );
   });
 });

@@ -1,3 +1,4 @@
+import { CODE_POINT } from '@zkl/dev-tools/code-point';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { JuteError, JuteReader, JuteWriter } from './jute.js';
@@ -5,7 +6,7 @@ import { JuteError, JuteReader, JuteWriter } from './jute.js';
 const int = fc.integer();
 const long = fc.maxSafeInteger();
 const zxid = fc.record({ epoch: fc.nat(2 ** 32 - 1), counter: fc.nat(2 ** 32 - 1) }, { noNullPrototype: true });
-const text = fc.string({ unit: 'binary', maxLength: 120, size: 'max' });
+const text = fc.string({ unit: CODE_POINT, maxLength: 120, size: 'max' });
 const stat = fc.record({
   ...{ czxid: zxid, mzxid: zxid, pzxid: zxid, ephemeralOwner: zxid, ctimeMs: long, mtimeMs: long },
   ...{ version: int, cversion: int, aversion: int, dataLength: int, numChildren: int },
@@ -18,7 +19,7 @@ describe('Jute', () => {
     expect(out.take().toString('hex')).toBe(fields.join(''));
   });
 
-  it('reads what it wrote, and fails with its own error on every shorter input', () => {
+  it('reads what it wrote, and fails with its own error on every shorter input', { tags: 'slow' }, () => {
     const bytes = fc.option(fc.uint8Array({ maxLength: 700, size: 'max' }).map((array) => Buffer.from(array)));
     const read = (r: JuteReader) => [r.int(), r.long(), r.vector(() => r.text()), r.buffer(), r.stat()];
     fc.assert(

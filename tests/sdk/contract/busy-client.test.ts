@@ -1,4 +1,4 @@
-// @module-tag variant
+// @module-tag slow
 /** Which writes a handover waits for, and what that costs, in round trips of virtual time. */
 import { AsyncResource } from 'node:async_hooks';
 import { Counter, enqueue, liveValue, Lock, Queue, runOnce, withLock, type Client } from '@zkl/client-sdk';

@@ -124,7 +124,7 @@ describe('a handover still waits for', () => {
   for (const [name, write] of Object.entries(WRITES))
     it(
       `all steps of ${name} in its own session`,
-      { tags: 'variant' },
+      { tags: 'slow' },
       withSession(async (session, client) => {
         {
           await using job = schedule(client, 'job', { cron: '0 0 29 2 *' }, () => undefined);

@@ -55,7 +55,7 @@ function isVariant(name: string, rule: (typeof ALL_RULES)[number]): boolean {
 describe.each(NAMES)('%s', (name) => {
   for (const rule of ALL_RULES) {
     const cell = rowOf(name)[rule];
-    if (typeof cell === 'function') it(rule, { tags: isVariant(name, rule) ? ['variant'] : [] }, () => cell(fixture));
+    if (typeof cell === 'function') it(rule, { tags: isVariant(name, rule) ? ['slow'] : [] }, () => cell(fixture));
   }
 });
 
@@ -172,7 +172,7 @@ describe('a closing client', () => {
     ['a redlock', (client) => new Redlock(client).acquire(['a'], NEVER_MS)],
     ['the turn of onlyOne', (client) => onlyOne(client, 'a', { quietMs: NEVER_MS }, () => true)()],
     ['a firing of node-cron', async (client) => zklCoordinator(client).shouldRun('a', 1)],
-  ])('gives back %s that was requested just before', { tags: 'variant' }, async (_, acquire) => {
+  ])('gives back %s that was requested just before', { tags: 'slow' }, async (_, acquire) => {
     const client = fixture.client();
     await client.exists('/');
     const { finish } = await startBlocked(fixture, once, client);
@@ -281,15 +281,18 @@ describe('a closing client', () => {
     await until(() => extend.mock.settledResults.some(({ type }) => type === 'fulfilled'));
   });
 
-  it.each([true, false])('lets the process exit beside a function that never returns (stream: %s)', (stream) =>
-    fixture.expectIdle(
-      async (client) => {
-        const loop = client.watch('/unchanged')[Symbol.asyncIterator]().next();
-        await startBlocked(fixture, partitioned, client);
-        await Promise.all([client.close(), loop]);
-      },
-      { drainTimeoutMs: 1, stream },
-    ),
+  it.each([true, false])(
+    'lets the process exit beside a function that never returns (stream: %s)',
+    { tags: 'slow' },
+    (stream) =>
+      fixture.expectIdle(
+        async (client) => {
+          const loop = client.watch('/unchanged')[Symbol.asyncIterator]().next();
+          await startBlocked(fixture, partitioned, client);
+          await Promise.all([client.close(), loop]);
+        },
+        { drainTimeoutMs: 1, stream },
+      ),
   );
 });
 
@@ -302,7 +305,7 @@ describe('an object with only the methods of the declared type', () => {
   describe.each(Object.entries(WRAPPERS))('that %s', (_, wrap) => {
     it.each(Object.entries({ locked, once, leading, partitioned }))(
       'in a job, %s follows the shutdown',
-      { tags: 'variant' },
+      { tags: 'slow' },
       async (name, run) => {
         const client = fixture.client({ drainTimeoutMs: 1 });
         await startBlocked(fixture, run, fixture.client());

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { createClient, withLock } from '@zkl/client-sdk';
+import { sample } from '@zkl/dev-tools/sample';
 import { expect, it } from 'vitest';
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { freshProgram } from '@zkl/dev-tools/fresh-program';
@@ -12,7 +13,7 @@ import { Cleanup, temporaryDirectory } from '../../support/cleanup.js';
 import { Cluster } from '../../support/cluster.js';
 import { eventually, PATIENCE_MS, until } from '../../support/until.js';
 
-const RESTARTS = Number(process.env['RESTARTS'] ?? 100);
+const RESTARTS = sample(10, 10, 100);
 
 function start(cleanup: Cleanup, program: URL | string, ...words: string[]) {
   const child = spawn(process.execPath, [fileURLToPath(program), ...words], { stdio: ['pipe', 'pipe', 'inherit'] });

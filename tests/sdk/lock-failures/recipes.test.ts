@@ -65,7 +65,7 @@ function describeEach(
   declare: (run: Run, name: string) => void,
 ): void {
   for (const [name, run] of Object.entries(runs))
-    describe(name, { tags: variants.includes(name) ? ['variant'] : [] }, () => declare(run, name));
+    describe(name, { tags: variants.includes(name) ? ['slow'] : [] }, () => declare(run, name));
 }
 
 describeEach({ ...HANDLES, ...FUNCTIONS, tryAcquire, lease }, ['ReadWriteLock', 'withLock'], (run) => {

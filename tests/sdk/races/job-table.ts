@@ -73,7 +73,8 @@ export const JOB_RACES: readonly Race[] = [
   },
   ...['active', 'paused'].map((state): Race => ({
     name: `Schedules.pause while an instance starts a run, job ${state}`,
-    ...(state === 'paused' && { preemptions: 2, isSlow: true }),
+    isSlow: true,
+    ...(state === 'paused' && { preemptions: 2 }),
     outcomes: ['ok | waiting | 0', 'ok | running | 1', 'ok | succeeded | 1'],
     async start(setup) {
       const { a, b } = await failedJob(setup);

@@ -194,6 +194,7 @@ const RUN_ONCE_RACES: readonly Race[] = [
   },
   {
     name: 'runOnce whose lock is deleted',
+    isSlow: true,
     outcomes: ['true | false', 'LOCK_LOST | true'],
     async start({ b, sessions, path }) {
       const finish = await startSlot(sessions.a, path);

@@ -1,12 +1,13 @@
+import { sample } from '@zkl/dev-tools/sample';
 import { firstSeed } from '@zkl/dev-tools/seeds';
-import { afterAll, beforeAll, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, expect, it } from 'vitest';
 import { JOB_RACES } from './job-table.js';
 import { OWNER_RACES } from './owner-table.js';
 import { explore, startHarness, type Harness } from './race.js';
 import { stopClock, withClock } from './stopped-clock.js';
 import { VALUE_RACES } from './value-table.js';
 
-const SAMPLE_SIZE = Number(process.env['RACE_ORDERS'] ?? (inject('isShortRun') ? 0 : 20));
+const SAMPLE_SIZE = sample(0, 20);
 
 let harness: Harness;
 beforeAll(async () => {

@@ -21,13 +21,17 @@ it('an object that has no barrier of its own lifts any', async ({ admin }) => {
   expect(await one.lift()).toBe(true);
 });
 
-it('a raise that resolves with false does not keep a znode that a lock has created', async ({ admin }) => {
-  await withLock(admin, '/deploy/lock', () => undefined);
-  const barrier = new Barrier(admin, '/deploy');
-  expect(await barrier.raise()).toBe(false);
-  await sleep(60_000);
-  expect(await admin.exists('/deploy')).toBeUndefined();
-});
+it(
+  'a raise that resolves with false does not keep a znode that a lock has created',
+  { tags: 'slow' },
+  async ({ admin }) => {
+    await withLock(admin, '/deploy/lock', () => undefined);
+    const barrier = new Barrier(admin, '/deploy');
+    expect(await barrier.raise()).toBe(false);
+    await sleep(60_000);
+    expect(await admin.exists('/deploy')).toBeUndefined();
+  },
+);
 
 it('a raise fails like a create', async ({ admin }) => {
   const { code, path, message } = (await admin.create('/missing/a').catch((error: unknown) => error)) as ZklError;

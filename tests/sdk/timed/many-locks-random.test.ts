@@ -4,9 +4,10 @@
  */
 import type { Client, Holding, Session } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
+import { sample } from '@zkl/dev-tools/sample';
 import { seedRange } from '@zkl/dev-tools/seeds';
 import { Random } from '@zkl/testing/virtual-time';
-import { describe, expect, inject, vi } from 'vitest';
+import { describe, expect, vi } from 'vitest';
 import { type Clients, overflowHistory, refusal, SHORT_HISTORY, sleep, timedTests } from './timed-test.js';
 
 /** The poll reads the change history only if it has more than 128 locks. */
@@ -129,7 +130,7 @@ class Holder {
 describe('locks beyond the limit on watches are lost exactly if their znode is deleted', () => {
   const it = timedTests({ limits: { watchesPerStreamMax: 4, ...SHORT_HISTORY.limits } });
 
-  for (const seed of seedRange(inject('isFullSample') ? 200 : inject('isShortRun') ? 4 : 12)) {
+  for (const seed of seedRange(sample(1, 12, 200))) {
     it(`with seed ${seed}`, async (clients) => {
       const random = new Random(seed);
       const client = clients.client({ stream: seed % 4 !== 0 });

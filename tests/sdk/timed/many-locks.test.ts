@@ -66,16 +66,20 @@ describe('locks beyond the limit on watches', () => {
   const it = timedTests({ limits: LIMITS });
 
   for (const count of [COUNT, 3 * COUNT]) {
-    it(`cost two reads and one watch a second if there are ${count}, and are logged once`, async (clients) => {
-      const { rounds, lost } = await hold(clients, { count });
-      expect(await rounds(3)).toEqual({ znodesRead: 6, watches: 3, queries: 0 });
-      expect(await rounds(3, () => clients.admin.put('/rooms/busy', ''))).toEqual({
-        znodesRead: 6,
-        watches: 3,
-        queries: 3,
-      });
-      expect([lost(), clients.logged('watch_limit_reached')]).toEqual([[], 1]);
-    });
+    it(
+      `cost two reads and one watch a second if there are ${count}, and are logged once`,
+      { tags: 'slow' },
+      async (clients) => {
+        const { rounds, lost } = await hold(clients, { count });
+        expect(await rounds(3)).toEqual({ znodesRead: 6, watches: 3, queries: 0 });
+        expect(await rounds(3, () => clients.admin.put('/rooms/busy', ''))).toEqual({
+          znodesRead: 6,
+          watches: 3,
+          queries: 3,
+        });
+        expect([lost(), clients.logged('watch_limit_reached')]).toEqual([[], 1]);
+      },
+    );
   }
 
   const situations: Record<string, HoldOptions> = {
@@ -85,17 +89,21 @@ describe('locks beyond the limit on watches', () => {
     'with long paths': { pathOf: (index) => `/${'long'.repeat(200)}/${index}` },
   };
   for (const [name, options] of Object.entries(situations)) {
-    it(`${name} notice each kind of deletion in one round, and read only those znodes`, async (clients) => {
-      const { admin } = clients;
-      const { rounds, lost, entryOf, own } = await hold(clients, options);
-      const [deleted, replaced, orphaned] = await Promise.all([50, 51, LAST].map(entryOf));
-      await admin.delete(deleted!);
-      await admin.transaction().delete(replaced!).create(replaced!, null).commit();
-      await admin.deleteRecursive(orphaned!.slice(0, orphaned!.lastIndexOf('/')));
-      expect(await rounds(1)).toEqual({ znodesRead: 2 + 3, watches: 1, queries: 1 });
-      expect(lost()).toEqual([50, 51, LAST]);
-      expect(own.every((watch) => watch.isCurrent)).toBe(true);
-    });
+    it(
+      `${name} notice each kind of deletion in one round, and read only those znodes`,
+      { tags: 'slow' },
+      async (clients) => {
+        const { admin } = clients;
+        const { rounds, lost, entryOf, own } = await hold(clients, options);
+        const [deleted, replaced, orphaned] = await Promise.all([50, 51, LAST].map(entryOf));
+        await admin.delete(deleted!);
+        await admin.transaction().delete(replaced!).create(replaced!, null).commit();
+        await admin.deleteRecursive(orphaned!.slice(0, orphaned!.lastIndexOf('/')));
+        expect(await rounds(1)).toEqual({ znodesRead: 2 + 3, watches: 1, queries: 1 });
+        expect(lost()).toEqual([50, 51, LAST]);
+        expect(own.every((watch) => watch.isCurrent)).toBe(true);
+      },
+    );
   }
 
   it('do the same without a stream, where they rarely ask for a watch', async (clients) => {
@@ -104,7 +112,7 @@ describe('locks beyond the limit on watches', () => {
     expect([requests, lost()]).toEqual([{ znodesRead: 2, watches: 0, queries: 1 }, [LAST]]);
   });
 
-  it('notice the deletion of an ancestor of their common parent', async (clients) => {
+  it('notice the deletion of an ancestor of their common parent', { tags: 'slow' }, async (clients) => {
     const { rounds, lost } = await hold(clients, { pathOf: (index) => `/top/rooms/${index}` });
     await rounds(1, () => clients.admin.deleteRecursive('/top'));
     expect(lost()).toHaveLength(COUNT);
@@ -128,17 +136,21 @@ describe('locks beyond the limit on watches', () => {
     expect(late.signal.aborted).toBe(true);
   });
 
-  it('are all read, and ever fewer events are requested, while their subtree has many deletions', async (clients) => {
-    const { admin } = clients;
-    const { rounds, lost } = await hold(clients);
-    const churn = async (): Promise<void> => {
-      await Promise.all(Array.from({ length: COUNT }, (_, index) => admin.put(`/rooms/other/${index}`, '')));
-      await admin.deleteRecursive('/rooms/other');
-    };
-    await rounds(1, () => churn().then(() => admin.deleteRecursive(roomOf(LAST))));
-    expect(lost()).toEqual([LAST]);
-    expect((await rounds(4, churn)).queries).toBe(1);
-  });
+  it(
+    'are all read, and ever fewer events are requested, while their subtree has many deletions',
+    { tags: 'slow' },
+    async (clients) => {
+      const { admin } = clients;
+      const { rounds, lost } = await hold(clients);
+      const churn = async (): Promise<void> => {
+        await Promise.all(Array.from({ length: COUNT }, (_, index) => admin.put(`/rooms/other/${index}`, '')));
+        await admin.deleteRecursive('/rooms/other');
+      };
+      await rounds(1, () => churn().then(() => admin.deleteRecursive(roomOf(LAST))));
+      expect(lost()).toEqual([LAST]);
+      expect((await rounds(4, churn)).queries).toBe(1);
+    },
+  );
 
   it('ask only once for the deletions in a subtree that the caller may not read', async (clients) => {
     const { rounds, lost } = await hold(clients);
@@ -195,7 +207,7 @@ describe('locks beyond the limit on watches, without a usable change history,', 
   describe('because it is too short,', () => {
     const it = timedTests({ limits: { ...LIMITS, ...SHORT_HISTORY.limits } });
 
-    it('notice a deletion in one round', async (clients) => {
+    it('notice a deletion in one round', { tags: 'slow' }, async (clients) => {
       const { rounds, lost } = await hold(clients);
       await rounds(1, () => clients.admin.deleteRecursive(roomOf(LAST)).then(() => overflowHistory(clients.admin)));
       expect(lost()).toEqual([LAST]);

@@ -36,7 +36,7 @@ function dueIn(ms: number): string {
 describe('an instance of a job', () => {
   const it = timedTests();
 
-  it('starts punctually, and writes nothing while it waits', async ({ admin, logged }) => {
+  it('starts punctually, and writes nothing while it waits', { tags: 'slow' }, async ({ admin, logged }) => {
     const { work } = await start(admin, { cron: dueIn(70_000), timeoutMs: Infinity, catchUpMs: Infinity });
     work.mockImplementation(({ scheduledAt }) => Date.now() - scheduledAt.getTime());
     const entry = () => admin.exists(`${PATH}/runners/lock-0000000000`);
@@ -136,19 +136,23 @@ describe('an instance of a job', () => {
     expect([logged('duplicate_schedule'), logged('ambiguous_schedule')]).toEqual([1, 1]);
   });
 
-  it('closes after its function, unless that closes it, and releases its session', async ({ admin, sessions }) => {
-    const { job, work } = await start(admin);
-    const finish = withResolvers<void>();
-    work.mockImplementation(() => job.close().then(() => finish.promise));
-    await runNow(admin);
-    const closing = job.close();
-    expect(await isPending(closing)).toBe(true);
-    finish.resolve();
-    await closing;
-    expect(await statusOf(admin)).toMatchObject({ instances: [], runs: [{ outcome: 'succeeded' }] });
-    await sleep(61_000);
-    expect(sessions).toMatchObject([{ state: 'closed' }]);
-  });
+  it(
+    'closes after its function, unless that closes it, and releases its session',
+    { tags: 'slow' },
+    async ({ admin, sessions }) => {
+      const { job, work } = await start(admin);
+      const finish = withResolvers<void>();
+      work.mockImplementation(() => job.close().then(() => finish.promise));
+      await runNow(admin);
+      const closing = job.close();
+      expect(await isPending(closing)).toBe(true);
+      finish.resolve();
+      await closing;
+      expect(await statusOf(admin)).toMatchObject({ instances: [], runs: [{ outcome: 'succeeded' }] });
+      await sleep(61_000);
+      expect(sessions).toMatchObject([{ state: 'closed' }]);
+    },
+  );
 
   it('hands an interrupted run to the newest instance, and reports no failure', async ({ client, admin, logged }) => {
     const old = await start(client({ drainTimeoutMs: 100 }));

@@ -1,6 +1,7 @@
-import { expect, inject, test } from 'vitest';
+import { sample } from '@zkl/dev-tools/sample';
+import { expect, test } from 'vitest';
 import { findBroken, THIS_SDK } from './scenario.js';
 
 test('generated programs of nested recipes keep the rules', async () => {
-  expect(await findBroken(THIS_SDK, inject('isShortRun') ? 5 : 10)).toEqual([]);
+  expect(await findBroken(THIS_SDK, sample(5, 10))).toEqual([]);
 });

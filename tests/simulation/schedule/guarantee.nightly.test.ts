@@ -1,12 +1,10 @@
 import { simulate } from '@zkl/testing/simulation';
 import { expect, test } from 'vitest';
 import { keepsGuarantee } from './guarantee.js';
-import { simulateNewSeeds } from '../new-seeds.js';
+import { simulateFor } from '../new-seeds.js';
 
-const seeds = Number(process.env['SCHEDULE_SEEDS'] ?? 100);
-
-test('a schedule keeps its guarantee under faults', { timeout: 10_000 * seeds }, async () => {
-  await simulateNewSeeds(keepsGuarantee(), { seeds, ioTimeoutMs: 240_000 });
+test('a schedule keeps its guarantee under faults', async () => {
+  await simulateFor(1, keepsGuarantee(), { seeds: 10, ioTimeoutMs: 240_000 });
 });
 
 test('the simulation notices writes without a fence', async () => {

@@ -11,7 +11,7 @@ export async function runTests(directory: string, args: readonly string[]): Prom
   // The checkout's vitest.config.ts reads all three.
   process.chdir(directory);
   process.argv.splice(2, Infinity, 'run', ...args);
-  Object.assign(process.env, { CI: 'true', ALL_VARIANTS: '1' });
+  process.env['CI'] = 'true';
 
   const { filter, options } = parseCLI(['vitest', 'run', ...args]);
   const vitest = await startVitest('test', filter, { mode: 'quick+ci', ...options });

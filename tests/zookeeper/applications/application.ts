@@ -1,4 +1,4 @@
-// Runs the applications that `.ci/install-programs nightly` unpacks from Debian's packages.
+// Runs the applications that `.ci/install-programs release` unpacks from Debian's packages.
 import { spawn, type ChildProcess } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { chown } from 'node:fs/promises';

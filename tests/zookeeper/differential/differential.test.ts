@@ -1,7 +1,8 @@
 // Sends the same requests to a real ZooKeeper 3.8.0 and to zkl, and compares errors, bodies, stats
-// and events. DIFFERENTIAL_SEEDS sets the number of random scripts.
+// and events.
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
+import { sample } from '@zkl/dev-tools/sample';
 import { seedRange } from '@zkl/dev-tools/seeds';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Cleanup } from '../../support/cleanup.js';
@@ -14,7 +15,7 @@ import { DATA_SCRIPTS } from './scripts.js';
 import { transcribe, type Line, type Script, type Server } from './transcript.js';
 import { WATCH_SCRIPTS } from './watch-scripts.js';
 
-const SEEDS = seedRange(Number(process.env.DIFFERENTIAL_SEEDS ?? 2));
+const SEEDS = seedRange(sample(2));
 const read = (file: string): Promise<string> => readFile(new URL(`../../../${file}`, import.meta.url), 'utf8');
 
 it('the docs have a row for each known difference from ZooKeeper, and each has a test', async () => {

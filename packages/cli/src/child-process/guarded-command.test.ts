@@ -38,7 +38,7 @@ describe.each([
   ['in its own session', true],
   ['in the session of zkl, as on a terminal', false],
 ])('a job %s', { tags: 'linux' }, (_, detached) => {
-  test('lasts until a worker has exited that survives the signal and its parent', async () => {
+  test('lasts until a worker has exited that survives the signal and its parent', { tags: 'slow' }, async () => {
     const { job, pid, ended, lingering } = await start(`(trap '' TERM; exec ${WORKER}); :`, detached);
     job.kill('SIGTERM');
     expect(await Promise.race([lingering, ended])).toEqual([pid]);
@@ -105,31 +105,39 @@ describe('a job on Windows, which other systems simulate,', () => {
     return { job, ended };
   }
 
-  test('is left alone after Ctrl-C, which the console delivers, and is killed at the end', async () => {
-    const { job, ended } = await startOnWindows(process.execPath, '-e', IDLE);
-    job.kill('SIGINT', true);
-    expect(job.end()).toEqual([]);
-    expect(await ended).toEqual({ code: 137, by: 'SIGKILL' });
-  });
+  test(
+    'is left alone after Ctrl-C, which the console delivers, and is killed at the end',
+    { tags: 'slow' },
+    async () => {
+      const { job, ended } = await startOnWindows(process.execPath, '-e', IDLE);
+      job.kill('SIGINT', true);
+      expect(job.end()).toEqual([]);
+      expect(await ended).toEqual({ code: 137, by: 'SIGKILL' });
+    },
+  );
 
-  test('is killed by taskkill together with the program that its script runs', async ({ onTestFinished }) => {
-    const directory = await mkdtemp(join(tmpdir(), 'zkl-job-'));
-    onTestFinished(() => rm(directory, { recursive: true, force: true, maxRetries: 10 }));
-    const run = `"${process.execPath}" -e "${IDLE}"`;
-    await writeFile(join(directory, 'job.cmd'), `@${run}\r\n`);
-    if (!isWindows) {
-      // The simulated taskkill has backslashes in its name, and so is looked up on the PATH.
-      const taskkill = '#!/bin/sh\n[ "$1 $2 $3" = "/f /t /pid" ] && kill -9 $(pgrep -P "$4") "$4"';
-      await writeFile(join(directory, 'root\\System32\\taskkill.exe'), taskkill, { mode: 0o755 });
-      vi.stubEnv('SystemRoot', 'root');
-      vi.stubEnv('PATH', `${directory}:${process.env['PATH']}`);
-    }
-    const { job } = await (isWindows
-      ? startOnWindows(join(directory, 'job'))
-      : startOnWindows('sh', '-c', `${run}; :`));
-    // The output stays open for as long as any process of the job runs.
-    const closed = once(job.child, 'close');
-    expect(job.end()).toEqual([]);
-    await closed;
-  });
+  test(
+    'is killed by taskkill together with the program that its script runs',
+    { tags: 'slow' },
+    async ({ onTestFinished }) => {
+      const directory = await mkdtemp(join(tmpdir(), 'zkl-job-'));
+      onTestFinished(() => rm(directory, { recursive: true, force: true, maxRetries: 10 }));
+      const run = `"${process.execPath}" -e "${IDLE}"`;
+      await writeFile(join(directory, 'job.cmd'), `@${run}\r\n`);
+      if (!isWindows) {
+        // The simulated taskkill has backslashes in its name, and so is looked up on the PATH.
+        const taskkill = '#!/bin/sh\n[ "$1 $2 $3" = "/f /t /pid" ] && kill -9 $(pgrep -P "$4") "$4"';
+        await writeFile(join(directory, 'root\\System32\\taskkill.exe'), taskkill, { mode: 0o755 });
+        vi.stubEnv('SystemRoot', 'root');
+        vi.stubEnv('PATH', `${directory}:${process.env['PATH']}`);
+      }
+      const { job } = await (isWindows
+        ? startOnWindows(join(directory, 'job'))
+        : startOnWindows('sh', '-c', `${run}; :`));
+      // The output stays open for as long as any process of the job runs.
+      const closed = once(job.child, 'close');
+      expect(job.end()).toEqual([]);
+      await closed;
+    },
+  );
 });

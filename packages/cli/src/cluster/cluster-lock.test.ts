@@ -31,7 +31,7 @@ test('is let go of when the work fails', async () => {
   expect(await withClusterLock(folder, () => Promise.resolve('next'))).toBe('next');
 });
 
-test('is taken over from a process that died with it', async () => {
+test('is taken over from a process that died with it', { tags: 'slow' }, async () => {
   const { pid } = spawnSync(process.execPath, ['-e', '']);
   await writeFile(join(folder, 'cluster.lock'), JSON.stringify({ pid, startTime: 'long ago' }));
   expect(await withClusterLock(folder, () => Promise.resolve('mine'))).toBe('mine');

@@ -18,7 +18,7 @@ const contentOf = (folder: string): Record<string, string> =>
   Object.fromEntries(readdirSync(folder).map((file) => [file, readFileSync(join(folder, file), 'utf8')]));
 const namesNow = async () => (await describeCertificates(join(options.folder, 'server.pem')))[0]?.names;
 
-it('writes private files, without the key of the authority, and never replaces them', async () => {
+it('writes private files, without the key of the authority, and never replaces them', { tags: 'slow' }, async () => {
   const files = await writeClusterSecrets(options);
   const before = contentOf(options.folder);
   expect(Object.keys(before)).toEqual([...files].sort());
@@ -29,7 +29,7 @@ it('writes private files, without the key of the authority, and never replaces t
   expect(contentOf(options.folder)).toEqual(before);
 });
 
-it('shares only the authority with a second cluster', async () => {
+it('shares only the authority with a second cluster', { tags: 'slow' }, async () => {
   await writeClusterSecrets(options);
   const files = await writeClusterSecrets({ ...options, folder: join(home, 'other') });
   const [one, other] = [contentOf(options.folder), contentOf(join(home, 'other'))];

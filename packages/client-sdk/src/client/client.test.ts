@@ -296,7 +296,7 @@ describe('writes exactly once', () => {
     expect(requests).toBeGreaterThan(30);
   });
 
-  it('says what was answered: the lowest open write less one, and the given-up ones', async () => {
+  it('says what was answered: the lowest open write less one, and the given-up ones', { tags: 'slow' }, async () => {
     const client = open({ discover: false, endpoints: [cluster.server(1).address] });
     await client.register.write('1');
     const hold = gate();
@@ -452,7 +452,7 @@ describe('deadlines and interruptions', () => {
     expect([...codes]).toEqual(['NO_LEADER']);
   });
 
-  it('goes on as soon as the cluster serves again', async () => {
+  it('goes on as soon as the cluster serves again', { tags: 'slow' }, async () => {
     const client = open();
     await client.register.write('0');
     for (const server of cluster.servers) await server.stop();
@@ -491,7 +491,7 @@ describe('deadlines and interruptions', () => {
     expect(error.attempts).toBeLessThan(40);
   });
 
-  it('tries elsewhere when a server hangs', async () => {
+  it('tries elsewhere when a server hangs', { tags: 'slow' }, async () => {
     const hold = gate();
     cluster.leaderId = 1;
     const client = open({ attemptTimeoutMs: 100 });
@@ -506,7 +506,7 @@ describe('deadlines and interruptions', () => {
     expect(cluster.counter).toBe(2);
   });
 
-  it('leaves a server that is frozen, and one whose network swallows everything', async () => {
+  it('leaves a server that is frozen, and one whose network swallows everything', { tags: 'slow' }, async () => {
     await using proxy = await TcpProxy.start(cluster.server(1).address);
     const client = open({
       attemptTimeoutMs: 200,
@@ -525,47 +525,55 @@ describe('deadlines and interruptions', () => {
     expect((await client.register.read()).serverId).toBe(2);
   });
 
-  it('leaves a silent leader as soon as another server says who leads now, and not before', async () => {
-    await using proxy = await TcpProxy.start(cluster.server(1).address);
-    const others = [cluster.server(2).address, cluster.server(3).address];
-    const client = open({ attemptTimeoutMs: 60_000, discover: false, endpoints: [proxy.address, ...others] });
-    for (const endpoint of [proxy.address, ...others]) await client.cluster.status({ endpoint });
-    cluster.leaderId = 1;
-    await client.register.write('1');
-    expect((await client.register.read()).serverId).toBe(1);
-    proxy.freeze();
-    const asked = new Set<number>();
-    for (const id of [2, 3])
-      cluster.server(id).faults.before = (method) => void (method === 'listMembers' && asked.add(id));
-    const written = client.register.write('2');
-    // It leads still, for all that they know: then it is waited for.
-    await until(() => asked.size === 2);
-    expect(cluster.writeIds.length).toBe(1);
-    cluster.leaderId = 2;
-    cluster.epoch = 2;
-    const startedAt = performance.now();
-    await written;
-    expect(performance.now() - startedAt).toBeLessThan(5_000);
-    expect((await client.register.read()).serverId).toBe(2);
-  });
+  it(
+    'leaves a silent leader as soon as another server says who leads now, and not before',
+    { tags: 'slow' },
+    async () => {
+      await using proxy = await TcpProxy.start(cluster.server(1).address);
+      const others = [cluster.server(2).address, cluster.server(3).address];
+      const client = open({ attemptTimeoutMs: 60_000, discover: false, endpoints: [proxy.address, ...others] });
+      for (const endpoint of [proxy.address, ...others]) await client.cluster.status({ endpoint });
+      cluster.leaderId = 1;
+      await client.register.write('1');
+      expect((await client.register.read()).serverId).toBe(1);
+      proxy.freeze();
+      const asked = new Set<number>();
+      for (const id of [2, 3])
+        cluster.server(id).faults.before = (method) => void (method === 'listMembers' && asked.add(id));
+      const written = client.register.write('2');
+      // It leads still, for all that they know: then it is waited for.
+      await until(() => asked.size === 2);
+      expect(cluster.writeIds.length).toBe(1);
+      cluster.leaderId = 2;
+      cluster.epoch = 2;
+      const startedAt = performance.now();
+      await written;
+      expect(performance.now() - startedAt).toBeLessThan(5_000);
+      expect((await client.register.read()).serverId).toBe(2);
+    },
+  );
 
-  it('leaves a leader that falls silent between its last reply and the end of the request', async () => {
-    await using proxy = await TcpProxy.start(cluster.server(1).address);
-    const endpoints = [proxy.address, cluster.server(2).address, cluster.server(3).address];
-    const client = open({ attemptTimeoutMs: 60_000, timeoutMs: 30_000, discover: false, endpoints });
-    for (const endpoint of endpoints) await client.cluster.status({ endpoint });
-    cluster.leaderId = 1;
-    const end = gate();
-    // The client's first request has no operations, and must end.
-    cluster.server(1).faults.beforeEnd = () => (cluster.writeIds.length > 0 ? end.opened : undefined);
-    await client.register.write('1');
-    proxy.freeze();
-    cluster.leaderId = 2;
-    cluster.epoch = 2;
-    await client.register.write('2');
-    expect((await client.register.read()).serverId).toBe(2);
-    end.open();
-  });
+  it(
+    'leaves a leader that falls silent between its last reply and the end of the request',
+    { tags: 'slow' },
+    async () => {
+      await using proxy = await TcpProxy.start(cluster.server(1).address);
+      const endpoints = [proxy.address, cluster.server(2).address, cluster.server(3).address];
+      const client = open({ attemptTimeoutMs: 60_000, timeoutMs: 30_000, discover: false, endpoints });
+      for (const endpoint of endpoints) await client.cluster.status({ endpoint });
+      cluster.leaderId = 1;
+      const end = gate();
+      // The client's first request has no operations, and must end.
+      cluster.server(1).faults.beforeEnd = () => (cluster.writeIds.length > 0 ? end.opened : undefined);
+      await client.register.write('1');
+      proxy.freeze();
+      cluster.leaderId = 2;
+      cluster.epoch = 2;
+      await client.register.write('2');
+      expect((await client.register.read()).serverId).toBe(2);
+      end.open();
+    },
+  );
 
   it('waits for a server that is busy, and does not make it busier', { tags: 'slow' }, async () => {
     const client = open({ attemptTimeoutMs: 500, discover: false, endpoints: [cluster.server(1).address] });

@@ -1,5 +1,7 @@
+// @module-tag slow
+import { sample } from '@zkl/dev-tools/sample';
 import fc from 'fast-check';
-import { expect, inject, it } from 'vitest';
+import { expect, it } from 'vitest';
 import { runStory } from '../testing/story.js';
 
 /**
@@ -29,6 +31,6 @@ it('a connected majority elects a leader, whatever the other voters reach and ha
       const played = runStory([...commands, 'status', '----', ''].join('\n'));
       expect(played).toMatch(/^[1-6] leading, serving/m);
     }),
-    { numRuns: inject('isShortRun') ? 12 : 60 },
+    { numRuns: sample(60) },
   );
 });

@@ -1,5 +1,5 @@
-// @module-tag variant
-import { inject } from 'vitest';
+// @module-tag slow
+import { sample } from '@zkl/dev-tools/sample';
 import { logStoreSuite } from '../testing/log-store-suite.js';
 import { MemoryLogStore } from './memory-log-store.js';
 
@@ -9,6 +9,6 @@ logStoreSuite(
     const store = new MemoryLogStore({ retainBytes: 10_000 });
     return Promise.resolve({ create: () => store, dispose: () => Promise.resolve() });
   },
-  inject('isFullSample') ? 20 : 4,
+  sample(4, 4, 20),
   { strict: true },
 );

@@ -85,7 +85,7 @@ describe('propose', () => {
     expect([await first, second]).toEqual([1, 2]);
   });
 
-  it('rejects with the outcome of a write that was not acknowledged', async () => {
+  it('rejects with the outcome of a write that was not acknowledged', { tags: 'slow' }, async () => {
     const { leader, follower, dropMessages } = await startThree();
     await expect(follower.propose(Buffer.from('a'))).rejects.toMatchObject({ code: 'notLeader', outcome: 'refused' });
     dropMessages();

@@ -229,7 +229,7 @@ describe('writes that wait in the queue for the work before them', () => {
   });
 });
 
-it('a leader proposes a bounded amount of work ahead of its state', async () => {
+it('a leader proposes a bounded amount of work ahead of its state', { tags: 'slow' }, async () => {
   cluster = new Cluster(3);
   cluster.work = { blockMax: 10, of: () => 5 };
   await cluster.startAll();

@@ -1,6 +1,6 @@
 /**
- * The first seed of every random test. It is 1 in `npm test`, and comes from the commit in the ci
- * and nightly tiers (`tools/testing/first-seed.ts`). fast-check uses it by default.
+ * The first seed of every random test. It is 1, except in the nightly tier, which draws a new one
+ * each day (`tools/testing/first-seed.ts`). fast-check uses it by default.
  */
 export function firstSeed(): number {
   return Number(process.env['FIRST_SEED'] ?? 1);

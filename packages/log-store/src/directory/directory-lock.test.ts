@@ -62,7 +62,7 @@ describe('the lock socket in a data directory', { tags: 'posix' }, () => {
     }
   });
 
-  it('of a killed process is replaced by exactly one of many contenders', async () => {
+  it('of a killed process is replaced by exactly one of many contenders', { tags: 'slow' }, async () => {
     await end(await holder('acquireLockSocket'));
     expect(await lockSockets()).toHaveLength(1);
     const acquired = (await Promise.all(Array.from({ length: 8 }, () => acquireLockSocket(directory)))).filter(
@@ -83,7 +83,7 @@ describe('the lock socket in a data directory', { tags: 'posix' }, () => {
     await socket?.release();
   });
 
-  it('works in a directory whose path is too long for a socket address', async () => {
+  it('works in a directory whose path is too long for a socket address', { tags: 'slow' }, async () => {
     const deep = join(directory, 'a'.repeat(120), 'b'.repeat(120));
     await mkdir(deep, { recursive: true });
     const socket = await acquireLockSocket(deep);
@@ -100,6 +100,7 @@ const canContain = process.platform === 'linux' && spawnSync('unshare', ['-npf',
 describe('the lock on a data directory', () => {
   it.skipIf(!canContain)(
     'held in another container excludes this process, and the error names the holder',
+    { tags: 'slow' },
     async () => {
       const child = await holder('lockFolder', ['unshare', '-npf', '--kill-child']);
       await expect(lockFolder(directory)).rejects.toMatchObject({ code: 'FOLDER_IN_USE', message: /process 1/ });

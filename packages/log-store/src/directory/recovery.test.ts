@@ -238,7 +238,7 @@ it.each(CASES)('recovers from %s', async (_, steps, outcome) => {
   });
 });
 
-it.each(CASES)('a restore reads the same as recovery after %s', { tags: 'variant' }, async (_, steps, outcome) => {
+it.each(CASES)('a restore reads the same as recovery after %s', { tags: 'slow' }, async (_, steps, outcome) => {
   const { snapshot = 0, last = 12, acceptedEpoch = 2, isDamaged = false } = outcome;
   const disk = new StrictDisk(await after(steps));
   const stopped = await disk.check(readStoppedFolder(DIRECTORY, disk));

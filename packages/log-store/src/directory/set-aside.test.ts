@@ -1,6 +1,5 @@
 import { sameZxid, ZXID_ZERO } from '@zkl/consensus';
 import { BlockMaker } from '@zkl/consensus/testing';
-import { firstInQuickTier } from '@zkl/dev-tools/quick-tier';
 import { firstSeed, seedRange } from '@zkl/dev-tools/seeds';
 import { describe, expect, it } from 'vitest';
 import { DAMAGE_FILE } from '../base/format.js';
@@ -104,8 +103,9 @@ describe('setting data aside', () => {
     await later.store.close();
   });
 
-  it.each(firstInQuickTier(['the machine', 'the process'] as const))(
+  it.each(['the machine', 'the process'] as const)(
     'is atomic when %s crashes at any operation',
+    { tags: 'slow' },
     async (what) => {
       const { points, before } = await pointsOfSettingAside();
       expect(points.length).toBeGreaterThan(40);

@@ -1,4 +1,3 @@
-import { firstInQuickTier } from '@zkl/dev-tools/quick-tier';
 import { expect, it } from 'vitest';
 import type { Disk } from '../disk/disk.js';
 import { segmentName, snapshotName } from '../base/format.js';
@@ -38,8 +37,9 @@ async function* crashesOf(device: MemoryDisk, work: (disk: Disk, directory: stri
   }
 }
 
-it.each(firstInQuickTier([{ old: OLD }, { old: [] }]))(
+it.each([{ old: OLD }, { old: [] }])(
   'replacing $old.length files in a restore is atomic under power failures, even during rollback',
+  { tags: 'slow' },
   async ({ old }) => {
     const device = new MemoryDisk();
     plant(device, '/data', old);

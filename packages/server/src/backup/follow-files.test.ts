@@ -1,7 +1,6 @@
 // Tests what can be read from a directory with several full backups, log files and chains.
 import { mkdir, rm, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { firstInQuickTier } from '@zkl/dev-tools/quick-tier';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import {
   corrupt,
@@ -204,19 +203,14 @@ describe('replaying changes', () => {
     return { ...(await replayChanges(directory, since, visitor)), steps: steps.join(' ') };
   }
 
-  it.each(
-    firstInQuickTier(
-      [
-        [WITH_GAP, undefined, 'state-2 3 4 5 6 7 gap-7-9 state-9 10 11'],
-        [WITH_GAP, zxid(6), 'state-5 (6) 7 gap-7-9 state-9 10 11'],
-        [WITH_GAP, minute(10), 'state-9 (10) 11'],
-        [['2 2-3 4'], minute(1), 'state-2 3 gap-3-4 state-4'],
-        [['0 0-1', '1 1-2'], undefined, 'state-0 1 2'],
-        [['2 2-5', '1 1-2'], minute(3), 'state-2 (3) 4 5 gap-5-1 state-1 2'],
-      ],
-      2,
-    ),
-  )('of %j since %j gives %s', async (chains, since, steps) => {
+  it.each([
+    [WITH_GAP, undefined, 'state-2 3 4 5 6 7 gap-7-9 state-9 10 11'],
+    [WITH_GAP, zxid(6), 'state-5 (6) 7 gap-7-9 state-9 10 11'],
+    [WITH_GAP, minute(10), 'state-9 (10) 11'],
+    [['2 2-3 4'], minute(1), 'state-2 3 gap-3-4 state-4'],
+    [['0 0-1', '1 1-2'], undefined, 'state-0 1 2'],
+    [['2 2-5', '1 1-2'], minute(3), 'state-2 (3) 4 5 gap-5-1 state-1 2'],
+  ])('of %j since %j gives %s', { tags: 'slow' }, async (chains, since, steps) => {
     await write(chains);
     expect(await replay(since)).toMatchObject({ steps, warnings: [] });
   });

@@ -1,7 +1,8 @@
 import { Readable } from 'node:stream';
 import { crc32, gzipSync } from 'node:zlib';
 import { compareZxid } from '@zkl/consensus';
-import { describe, expect, inject, it, onTestFinished, vi } from 'vitest';
+import { sample } from '@zkl/dev-tools/sample';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { decodeBackup, encodeBackup } from './backup-file.js';
 import { FRAME, FrameWriter, openingOf, STANDARD_INPUT, type Frame } from './frames.js';
 import { beginLog, type BackupHead } from './heads.js';
@@ -30,7 +31,7 @@ describe('format 1', () => {
     ['a backup', BACKUP, readBackup],
     ['a log', LOG, readLog],
   ] as const)('refuses %s with a flipped bit in any byte, and names the place', async (_, bytes, read) => {
-    const stepAt = (at: number) => (inject('isShortRun') && at >= 256 ? 7 : 1);
+    const stepAt = (at: number) => (at < sample(256, Infinity) ? 1 : 7);
     for (let at = 0; at < bytes.length; at += stepAt(at)) {
       const flipped = Buffer.from(bytes);
       flipped[at]! ^= 1 << (at % 8);

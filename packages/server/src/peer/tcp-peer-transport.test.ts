@@ -119,7 +119,7 @@ describe('a loss', () => {
     await until(() => events.get(1)!.log.length >= 3);
   });
 
-  it('never lets a damaged message through', async () => {
+  it('never lets a damaged message through', { tags: 'slow' }, async () => {
     const cluster = await open([1, 2], { redialMaxMs: 50 });
     const proxies = await withProxies(cluster);
     const events = await cluster.start();
@@ -254,7 +254,7 @@ describe('two processes of one id', () => {
     expect(all[0].messages).toEqual([]);
   });
 
-  it('the second gets in when the first is only a ghost on half-open connections', async () => {
+  it('the second gets in when the first is only a ghost on half-open connections', { tags: 'slow' }, async () => {
     const cluster = await open([1, 2], { probeTimeoutMs: 100, pingIntervalMs: 100 });
     const proxies = await withProxies(cluster);
     const events = await cluster.start();

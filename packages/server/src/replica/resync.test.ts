@@ -48,7 +48,7 @@ async function whenServing(server: ZklServer): Promise<void> {
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
 describe('a server that begins anew', () => {
-  it('has its data and its address, and answers as before', async () => {
+  it('has its data and its address, and answers as before', { tags: 'slow' }, async () => {
     const server = await start();
     let failed = false;
     void server.failed.then(() => (failed = true));
@@ -64,7 +64,7 @@ describe('a server that begins anew', () => {
     expect(failed).toBe(false);
   });
 
-  it('has nothing when its data were put aside, and they are kept', async () => {
+  it('has nothing when its data were put aside, and they are kept', { tags: 'slow' }, async () => {
     const server = await start();
     const register = registerOf(server);
     await register.write({ value: bytes('gone') });

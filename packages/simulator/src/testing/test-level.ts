@@ -1,5 +1,6 @@
+import { sample } from '@zkl/dev-tools/sample';
 import { firstSeed } from '@zkl/dev-tools/seeds';
-import { describe, expect, inject, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import type { CommonSettings, Level, Outcome, Run } from '../shared/level.js';
 import { describeAgain } from '../shared/report.js';
 import { runMany, searchFor } from '../shared/run-many.js';
@@ -8,7 +9,7 @@ import { runSeed } from '../shared/run-seed.js';
 export interface LevelTest {
   /** Seeds that are run twice, to check that they are deterministic. */
   readonly twice: readonly number[];
-  /** How many random seeds `.ci/run` simulates at least. `npm test` takes a fifth. */
+  /** How many random seeds `.ci/run` simulates at least. */
   readonly seedsMin: number;
   /** The kinds of events that must occur, so that the simulations are known to have tested them. */
   readonly reached: readonly string[];
@@ -21,12 +22,11 @@ export function testLevel<S extends CommonSettings, R extends Run<S>, O extends 
   level: Level<S, R, O>,
   { twice, seedsMin: seeds, reached, committedMin, operationsMin }: LevelTest,
 ): void {
-  const isShortRun = inject('isShortRun');
-  const seedsMin = isShortRun ? Math.ceil(seeds / 5) : seeds;
+  const seedsMin = sample(seeds);
   describe(`the simulation at the ${level.name} level`, () => {
     it(
       'the simulator gives the same trace for the same seed, and a different trace for another seed',
-      { tags: 'variant' },
+      { tags: 'slow' },
       async () => {
         const hashes = new Set<string>();
         for (const seed of twice) {
@@ -40,7 +40,7 @@ export function testLevel<S extends CommonSettings, R extends Run<S>, O extends 
       },
     );
 
-    it('simulated clusters keep every safety property on random seeds', async () => {
+    it('simulated clusters keep every safety property on random seeds', { tags: 'slow' }, async () => {
       const missing = new Set(reached);
       let [done, blocksLeft, operationsLeft] = [0, committedMin * seedsMin, operationsMin * seedsMin];
       const totals = await runMany(level, {

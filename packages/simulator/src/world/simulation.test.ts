@@ -26,55 +26,42 @@ async function pass(seeds: readonly number[], options?: RunWorldOptions): Promis
   return reached;
 }
 
-it(
-  "a holder's deadline is never later than the leader's, if messages are late, lost or repeated",
-  { tags: 'slow' },
-  async () => {
-    const reached = await pass(seedsOf('deadlines', 6));
-    for (const kind of ['stream', 'unary', 'lease', 'zookeeper'])
-      expect(reached).toContain(`deadline compared: ${kind}`);
-    expect(reached).toEqual(expect.arrayContaining(['held', 'zookeeper ping', 'zookeeper session resumed']));
-  },
-);
+it("a holder's deadline is never later than the leader's, if messages are late, lost or repeated", async () => {
+  const reached = await pass(seedsOf('deadlines', 6));
+  for (const kind of ['stream', 'unary', 'lease', 'zookeeper']) expect(reached).toContain(`deadline compared: ${kind}`);
+  expect(reached).toEqual(expect.arrayContaining(['held', 'zookeeper ping', 'zookeeper session resumed']));
+});
 
-it(
-  "whoever receives work sees the giver's writes, if each connection has its own delay",
-  { tags: 'slow' },
-  async () => {
-    const override = { ...WITHOUT_WORKLOAD, finalScenario: 'handover' } as const;
-    const reached = await pass([5, 14, 15, 29, 31], { override });
-    for (const recipe of ['lock', 'term', 'permit', 'lease', 'item', 'barrier', 'job'])
-      expect(reached).toContain(`handover: ${recipe}`);
-  },
-);
+it("whoever receives work sees the giver's writes, if each connection has its own delay", async () => {
+  const override = { ...WITHOUT_WORKLOAD, finalScenario: 'handover' } as const;
+  const reached = await pass([5, 14, 15, 29, 31], { override });
+  for (const recipe of ['lock', 'term', 'permit', 'lease', 'item', 'barrier', 'job'])
+    expect(reached).toContain(`handover: ${recipe}`);
+});
 
-it("a burst that fills a mirror's buffer does not leave it behind at a handover", { tags: 'slow' }, async () => {
+it("a burst that fills a mirror's buffer does not leave it behind at a handover", async () => {
   const options = { override: { finalScenario: 'handover', work: undefined } } as const;
   for (const seed of [1_272, 1_212_000_112]) expect(await pass([seed], options)).toContain('handover: barrier');
 });
 
-it(
-  'a write that was given up takes effect before the next write and handover, or never',
-  { tags: 'slow' },
-  async () => {
-    const reached = await pass([5, 14, 15], { override: { ...WITHOUT_WORKLOAD, finalScenario: 'givenUpWrites' } });
-    const stalls = ['write stalled in a connection', 'write stalled in a follower'];
-    expect(reached).toEqual(expect.arrayContaining([...stalls, 'write unknown', 'unknown write took effect']));
-  },
-);
+it('a write that was given up takes effect before the next write and handover, or never', async () => {
+  const reached = await pass([5, 14, 15], { override: { ...WITHOUT_WORKLOAD, finalScenario: 'givenUpWrites' } });
+  const stalls = ['write stalled in a connection', 'write stalled in a follower'];
+  expect(reached).toEqual(expect.arrayContaining([...stalls, 'write unknown', 'unknown write took effect']));
+});
 
-it('a long write causes no election, and hides no frozen leader', { tags: 'slow' }, async () => {
+it('a long write causes no election, and hides no frozen leader', async () => {
   const work = { blockChangesMax: 2, expiryChangesMax: 3, deleteMs: 0 };
   const override = { ...WITHOUT_WORKLOAD, servers: 3, finalScenario: 'longWrite', work } as const;
   expect(await pass([1, 2, 3, 4], { override })).toContain('long write');
 });
 
-it('healthy clients get locks and write beside a slow one', { tags: 'slow' }, async () => {
+it('healthy clients get locks and write beside a slow one', async () => {
   const reached = await pass(seedsOf('slowClient', 3));
   for (const role of ['waits', 'releases', 'dies']) expect(reached).toContain(`slow client ${role}`);
 });
 
-it('a follower forwards a burst of large writes over slow links in time', { tags: 'slow' }, async () => {
+it('a follower forwards a burst of large writes over slow links in time', async () => {
   const { failure, counts } = await runWorldSeed(99_200_276, { liveness: true });
   expect(failure).toBeUndefined();
   expect(counts.get('scene largeWrites')).toBe(1);

@@ -1,4 +1,4 @@
-import { firstInQuickTier } from '@zkl/dev-tools/quick-tier';
+import { sample } from '@zkl/dev-tools/sample';
 import { seedRange } from '@zkl/dev-tools/seeds';
 import { expect, it } from 'vitest';
 import { CommandReader, encodeCommand, type Result, type WriteId } from '@zkl/wire';
@@ -40,7 +40,7 @@ function writeAndCheck(feeder: Feeder, model: Model, writeId: WriteId): void {
   client.results.set(requestId, result);
 }
 
-it.each(firstInQuickTier(seedRange(3)))(
+it.each(seedRange(sample(1, 3)))(
   'clients that retry, acknowledge and expire match a model across snapshots: seed %i',
   async (seed) => {
     const random = makeRandom(seed);

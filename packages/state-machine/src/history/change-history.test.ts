@@ -1,6 +1,7 @@
+import { sample } from '@zkl/dev-tools/sample';
 import { seedRange } from '@zkl/dev-tools/seeds';
 import fc from 'fast-check';
-import { describe, expect, inject, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { compareZxids, type Command, type TransactionOperation, type Zxid } from '@zkl/wire';
 import { ChangeHistory } from './change-history.js';
 import { ChangeView } from './change-view.js';
@@ -116,43 +117,47 @@ describe('the change history', () => {
     expect(view.zxid).toEqual(zxid(4));
   });
 
-  it('the change history has every change after its floor whatever is evicted, and positions only increase', () => {
-    const step = fc.record({
-      kind: fc.constantFrom('set', 'set', 'set', 'rollback', 'transaction', 'remake'),
-      node: fc.nat(3),
-      size: fc.oneof({ weight: 9, arbitrary: fc.nat(60) }, { weight: 1, arbitrary: fc.constantFrom(150, 250, 900) }),
-    });
-    fc.assert(
-      fc.property(
-        fc.array(fc.array(step, { minLength: 1, maxLength: 5 }), { maxLength: 40, size: 'max' }),
-        fc.integer({ min: 1, max: 30 }),
-        fc.constantFrom(256, 1_024, 4_096),
-        (blocks, changesMax, bytesMax) => {
-          const [all, few] = [
-            new ChangeHistory({ changesMax: 2_000, bytesMax: 1 << 18 }),
-            new ChangeHistory({ changesMax, bytesMax }),
-          ];
-          const feeders = [all, few].map((history) => new Feeder({ history }));
-          for (let i = 0; i < 4; i++) for (const feeder of feeders) feeder.create(`/n${i}`, null);
-          let end = 0;
-          const everything: ChangeSummary[] = [];
-          for (const steps of blocks) {
-            for (const feeder of feeders) feeder.applyAll(steps.map((one) => ({ command: commandOf(one) })));
-            expect(few.end).toBeGreaterThanOrEqual(end);
-            expect(few.end - few.first).toBeLessThanOrEqual(changesMax);
-            end = few.end;
-            everything.push(...changesFrom(all, everything.length));
-            const expected = everything.filter((one) => compareZxids(one.zxid, few.floor) > 0);
-            const from = few.positionAfter(few.floor);
-            expect(from).toBeDefined();
-            expect(changesFrom(few, from!)).toEqual(expected);
-            expect(few.last).toEqual(all.last);
-          }
-        },
-      ),
-      { numRuns: inject('isShortRun') ? 10 : 300 },
-    );
-  });
+  it(
+    'the change history has every change after its floor whatever is evicted, and positions only increase',
+    { tags: 'slow' },
+    () => {
+      const step = fc.record({
+        kind: fc.constantFrom('set', 'set', 'set', 'rollback', 'transaction', 'remake'),
+        node: fc.nat(3),
+        size: fc.oneof({ weight: 9, arbitrary: fc.nat(60) }, { weight: 1, arbitrary: fc.constantFrom(150, 250, 900) }),
+      });
+      fc.assert(
+        fc.property(
+          fc.array(fc.array(step, { minLength: 1, maxLength: 5 }), { maxLength: 40, size: 'max' }),
+          fc.integer({ min: 1, max: 30 }),
+          fc.constantFrom(256, 1_024, 4_096),
+          (blocks, changesMax, bytesMax) => {
+            const [all, few] = [
+              new ChangeHistory({ changesMax: 2_000, bytesMax: 1 << 18 }),
+              new ChangeHistory({ changesMax, bytesMax }),
+            ];
+            const feeders = [all, few].map((history) => new Feeder({ history }));
+            for (let i = 0; i < 4; i++) for (const feeder of feeders) feeder.create(`/n${i}`, null);
+            let end = 0;
+            const everything: ChangeSummary[] = [];
+            for (const steps of blocks) {
+              for (const feeder of feeders) feeder.applyAll(steps.map((one) => ({ command: commandOf(one) })));
+              expect(few.end).toBeGreaterThanOrEqual(end);
+              expect(few.end - few.first).toBeLessThanOrEqual(changesMax);
+              end = few.end;
+              everything.push(...changesFrom(all, everything.length));
+              const expected = everything.filter((one) => compareZxids(one.zxid, few.floor) > 0);
+              const from = few.positionAfter(few.floor);
+              expect(from).toBeDefined();
+              expect(changesFrom(few, from!)).toEqual(expected);
+              expect(few.last).toEqual(all.last);
+            }
+          },
+        ),
+        { numRuns: sample(300) },
+      );
+    },
+  );
 
   it('the change history keeps its changes intact while its ring wraps around and grows', { tags: 'slow' }, () => {
     for (const [index, seed] of seedRange(14).entries()) {

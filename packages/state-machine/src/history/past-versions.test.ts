@@ -86,35 +86,39 @@ describe('pastVersions', () => {
     expect([shown(tree.versions('/b', { until: at(1) })), tree.history.floor]).toEqual([[], at(2)]);
   });
 
-  it('pastVersions matches what reads returned at every retained zxid, however small the history is', () => {
-    const step = fc.record({
-      path: fc.constantFrom('/a', '/ab', '/c'),
-      kind: fc.constantFrom('set', 'set', 'create', 'delete'),
-      size: fc.nat(300),
-    });
-    fc.assert(
-      fc.property(fc.array(step, { maxLength: 60 }), fc.integer({ min: 1, max: 20 }), (steps, changesMax) => {
-        const tree = new Tree({ changesMax, bytesMax: 4_096 });
-        const seen: Record<string, string | undefined>[] = [{}];
-        const read = (path: string) => {
-          const node = tree.present(path);
-          return node && `${node.stat.version} ${textOf(node.data)}`;
-        };
-        steps.forEach(({ path, kind, size }, index) => {
-          const text = `${index}${'x'.repeat(size)}`;
-          tree.apply(kind === 'set' ? set(path, text) : kind === 'create' ? create(path, text) : remove(path));
-          seen.push({ '/a': read('/a'), '/ab': read('/ab'), '/c': read('/c') });
-        });
-        for (const path of ['/a', '/ab', '/c'])
-          for (let counter = 1; counter < seen.length; counter += 1) {
-            const [version] = tree.versions(path, { until: at(counter), limit: 1 }).versions;
-            if (compareZxids(at(counter), tree.history.floor) < 0 && !version?.zxid.counter) continue;
-            const found = version?.stat && `${version.stat.version} ${textOf(version.data)}`;
-            expect(found, `${path} at ${counter}`).toBe(seen[counter]?.[path]);
-          }
-      }),
-    );
-  });
+  it(
+    'pastVersions matches what reads returned at every retained zxid, however small the history is',
+    { tags: 'slow' },
+    () => {
+      const step = fc.record({
+        path: fc.constantFrom('/a', '/ab', '/c'),
+        kind: fc.constantFrom('set', 'set', 'create', 'delete'),
+        size: fc.nat(300),
+      });
+      fc.assert(
+        fc.property(fc.array(step, { maxLength: 60 }), fc.integer({ min: 1, max: 20 }), (steps, changesMax) => {
+          const tree = new Tree({ changesMax, bytesMax: 4_096 });
+          const seen: Record<string, string | undefined>[] = [{}];
+          const read = (path: string) => {
+            const node = tree.present(path);
+            return node && `${node.stat.version} ${textOf(node.data)}`;
+          };
+          steps.forEach(({ path, kind, size }, index) => {
+            const text = `${index}${'x'.repeat(size)}`;
+            tree.apply(kind === 'set' ? set(path, text) : kind === 'create' ? create(path, text) : remove(path));
+            seen.push({ '/a': read('/a'), '/ab': read('/ab'), '/c': read('/c') });
+          });
+          for (const path of ['/a', '/ab', '/c'])
+            for (let counter = 1; counter < seen.length; counter += 1) {
+              const [version] = tree.versions(path, { until: at(counter), limit: 1 }).versions;
+              if (compareZxids(at(counter), tree.history.floor) < 0 && !version?.zxid.counter) continue;
+              const found = version?.stat && `${version.stat.version} ${textOf(version.data)}`;
+              expect(found, `${path} at ${counter}`).toBe(seen[counter]?.[path]);
+            }
+        }),
+      );
+    },
+  );
 });
 
 describe('changes of persistent znodes that the history has evicted', () => {

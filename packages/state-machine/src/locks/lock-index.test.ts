@@ -1,4 +1,3 @@
-import { firstInQuickTier } from '@zkl/dev-tools/quick-tier';
 import { describe, expect, it } from 'vitest';
 import { ChangeHistory } from '../history/change-history.js';
 import { Feeder } from '../testing/blocks.js';
@@ -101,7 +100,7 @@ it('the lock index orders a queue by sequence number, and filters and pages by p
   expect(list({ path: '/a', cursor: '/a/c/' })).toMatchObject({ locks: [{ path: '/a/c' }], next: '' });
 });
 
-it.each(firstInQuickTier([100_000, 50]))(
+it.each([100_000, 50])(
   'the lock index is exact after writes during its scan, with a history of %i changes',
   { tags: 'slow' },
   (changesMax) => {
@@ -174,7 +173,7 @@ describe('a lock index that is too large', () => {
     },
   );
 
-  it('the lock index stops growing when more entries are created', () => {
+  it('the lock index stops growing when more entries are created', { tags: 'slow' }, () => {
     const { add, catchUp, list } = setUp(100_000, 700);
     expect(catchUp()).toBe('ready');
     for (let number = 0; number < 2_000; number++) add(pathOf(number));

@@ -1,5 +1,5 @@
 import { firstSeed } from '@zkl/dev-tools/seeds';
-import { expect, inject, it } from 'vitest';
+import { expect, it } from 'vitest';
 import { Feeder } from '../testing/blocks.js';
 import { stream } from '../testing/dump.js';
 import { makeRandom } from '../testing/random.js';
@@ -27,8 +27,9 @@ async function digestOf(chunks: Iterable<Uint8Array>): Promise<string> {
   return copy.digest;
 }
 
-it.each(inject('isShortRun') ? [1 << 17] : [1 << 14, 1 << 17, 1 << 20])(
+it.each([1 << 17, 1 << 14, 1 << 20])(
   'a snapshot keeps old values through compaction of %i-byte slabs',
+  { tags: 'slow' },
   async (slabBytes) => {
     const feeder = filled(slabBytes);
     const random = makeRandom(firstSeed() + slabBytes);

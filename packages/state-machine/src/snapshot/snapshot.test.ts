@@ -39,44 +39,48 @@ async function restored(chunks: Iterable<Uint8Array>, options = {}): Promise<Zno
 }
 
 describe('a snapshot', () => {
-  it('a snapshot holds the state at its start while slots are reused and clients are added and dropped', async () => {
-    for (const seed of seedRange(12)) {
-      const random = makeRandom(seed);
-      const busy = { limits: { ...DEFAULT_LIMITS, clientRetentionMs: 12 }, snapshotSlotsPerStep: 1 + (seed % 7) };
-      const feeder = new Feeder(busy);
-      const write = (): Write => {
-        const path = `/n${random(60)}`;
-        const data = new Uint8Array(random(20)).fill(seed);
-        const writeId = { clientId: `c${random(40)}`, requestId: 1 + random(1000), answeredThrough: 0 };
-        const kind = random(3);
-        if (kind === 0) return { command: { kind: 'create', path, data, mode: 'persistent' }, writeId };
-        if (kind === 1) return { command: { kind: 'delete', path, expectedVersion: -1 }, writeId };
-        return { command: { kind: 'set', path, data, expectedVersion: -1 } };
-      };
-      const later: Write[][] = [];
-      for (let i = 0; i < 200; i++) feeder.applyAll([write()]);
-      const cut = { digest: feeder.machine.digest, zxid: feeder.machine.appliedZxid };
-      const chunks: Uint8Array[] = [];
-      for (const chunk of feeder.machine.snapshot()) {
-        chunks.push(chunk.slice());
-        later.push([write(), write()]);
-        feeder.applyAll(later.at(-1)!);
-      }
-      const copy = new Feeder({}, await restored(chunks, busy));
-      expect(copy.machine.digest).toBe(cut.digest);
-      copy.counter = cut.zxid.counter;
-      copy.timeMs = copy.machine.timeMs;
-      for (const block of later) copy.applyAll(block);
-      expect(copy.machine.digest).toBe(feeder.machine.digest);
-      // Clients expire in the order of their last writes, so the snapshot must preserve that order.
-      for (let i = 0; i < 20; i++) {
-        const block = [write()];
-        [feeder.timeMs, copy.timeMs] = [feeder.timeMs + 3, copy.timeMs + 3];
-        expect(copy.applyAll(block)).toEqual(feeder.applyAll(block));
+  it(
+    'a snapshot holds the state at its start while slots are reused and clients are added and dropped',
+    { tags: 'slow' },
+    async () => {
+      for (const seed of seedRange(12)) {
+        const random = makeRandom(seed);
+        const busy = { limits: { ...DEFAULT_LIMITS, clientRetentionMs: 12 }, snapshotSlotsPerStep: 1 + (seed % 7) };
+        const feeder = new Feeder(busy);
+        const write = (): Write => {
+          const path = `/n${random(60)}`;
+          const data = new Uint8Array(random(20)).fill(seed);
+          const writeId = { clientId: `c${random(40)}`, requestId: 1 + random(1000), answeredThrough: 0 };
+          const kind = random(3);
+          if (kind === 0) return { command: { kind: 'create', path, data, mode: 'persistent' }, writeId };
+          if (kind === 1) return { command: { kind: 'delete', path, expectedVersion: -1 }, writeId };
+          return { command: { kind: 'set', path, data, expectedVersion: -1 } };
+        };
+        const later: Write[][] = [];
+        for (let i = 0; i < 200; i++) feeder.applyAll([write()]);
+        const cut = { digest: feeder.machine.digest, zxid: feeder.machine.appliedZxid };
+        const chunks: Uint8Array[] = [];
+        for (const chunk of feeder.machine.snapshot()) {
+          chunks.push(chunk.slice());
+          later.push([write(), write()]);
+          feeder.applyAll(later.at(-1)!);
+        }
+        const copy = new Feeder({}, await restored(chunks, busy));
+        expect(copy.machine.digest).toBe(cut.digest);
+        copy.counter = cut.zxid.counter;
+        copy.timeMs = copy.machine.timeMs;
+        for (const block of later) copy.applyAll(block);
         expect(copy.machine.digest).toBe(feeder.machine.digest);
+        // Clients expire in the order of their last writes, which the snapshot must preserve.
+        for (let i = 0; i < 20; i++) {
+          const block = [write()];
+          [feeder.timeMs, copy.timeMs] = [feeder.timeMs + 3, copy.timeMs + 3];
+          expect(copy.applyAll(block)).toEqual(feeder.applyAll(block));
+          expect(copy.machine.digest).toBe(feeder.machine.digest);
+        }
       }
-    }
-  });
+    },
+  );
 
   it('a snapshot preserves the order in which idle clients expire', async () => {
     const feeder = new Feeder({ limits: { clientRetentionMs: 1000 } });
@@ -185,7 +189,7 @@ describe('a snapshot', () => {
 });
 
 describe('restoring a damaged snapshot', () => {
-  it('restoring a snapshot fails if any one bit is flipped', async () => {
+  it('restoring a snapshot fails if any one bit is flipped', { tags: 'slow' }, async () => {
     const bytes = concat(Array.from(grown().machine.snapshot(), (chunk) => chunk.slice()));
     for (let at = 0; at < bytes.length; at += 61) {
       const damaged = bytes.slice();
@@ -194,7 +198,7 @@ describe('restoring a damaged snapshot', () => {
     }
   });
 
-  it('restoring a snapshot fails if it is truncated anywhere, or has trailing bytes', async () => {
+  it('restoring a snapshot fails if it is truncated anywhere, or has trailing bytes', { tags: 'slow' }, async () => {
     const bytes = concat(Array.from(grown({ snapshotSlotsPerStep: 8 }).machine.snapshot(), (chunk) => chunk.slice()));
     for (let length = 0; length < bytes.length; length += 113) {
       await expect(restored([bytes.subarray(0, length)]), `length ${length}`).rejects.toThrow(SnapshotDamagedError);

@@ -1,6 +1,7 @@
+import { sample } from '@zkl/dev-tools/sample';
 import { compareZxids, ZXID_ZERO, type Command } from '@zkl/wire';
 import fc from 'fast-check';
-import { describe, expect, inject, it, vi } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import {
   CONNECTION_LOSS,
   ERROR,
@@ -94,7 +95,7 @@ function checkOrder(received: readonly Received[], changeCounters: readonly numb
 }
 
 describe('the order of a connection', () => {
-  it('follows the four rules for any schedule, and each write is applied once', async () => {
+  it('follows the four rules for any schedule, and each write is applied once', { tags: 'slow' }, async () => {
     const step = fc.constantFrom<Step>(...STEPS, 'settle', 'settle', 'stopReading', 'startReading', 'commitOne');
     const steps = fc.array(step, { maxLength: 60, size: 'max' });
     await fc.assert(
@@ -103,7 +104,7 @@ describe('the order of a connection', () => {
         checkOrder(received, changeCounters);
         expect(changeCounters).toHaveLength(schedule.filter((one) => one === 'set' || one === 'native').length);
       }),
-      { numRuns: inject('isShortRun') ? 30 : 150 },
+      { numRuns: sample(150) },
     );
   });
 

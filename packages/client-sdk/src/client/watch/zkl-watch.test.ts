@@ -35,7 +35,7 @@ describe.each([
   it.each([
     ['loop', loop],
     ['listener', listen],
-  ])('does not pause the watch of a fast %s', async (_, consume) => {
+  ])('does not pause the watch of a fast %s', { tags: 'slow' }, async (_, consume) => {
     const { cluster, watch, burst } = await start(bufferMax, data);
     let count = 0;
     consume(watch, () => count++).catch(() => undefined);

@@ -37,7 +37,7 @@ async function untilKnown(client: Client, ...ids: number[]): Promise<void> {
 }
 
 describe('a client of a cluster whose members change', () => {
-  it('learns of new members without an election, from a single reply', async () => {
+  it('learns of new members without an election, from a single reply', { tags: 'slow' }, async () => {
     const client = open();
     await client.register.write('a');
     await untilKnown(client, 1);
@@ -199,7 +199,7 @@ describe('calls that change the members', () => {
     expect(await open().cluster.transferLeadership()).toBe(2);
   });
 
-  it('report an unknown outcome after a timeout, unless no server was reached', async () => {
+  it('report an unknown outcome after a timeout, unless no server was reached', { tags: 'slow' }, async () => {
     cluster.server(1).faults.after = () => new Promise(() => undefined);
     const remove = () => open().cluster.removeMembers([2], { timeoutMs: 300 });
     await expect(remove()).rejects.toMatchObject({ outcome: 'unknown' });

@@ -1,5 +1,5 @@
 import { create, toBinary, type MessageInitShape } from '@bufbuild/protobuf';
-import { firstInQuickTier } from '@zkl/dev-tools/quick-tier';
+import { sample } from '@zkl/dev-tools/sample';
 import { AttachRequestSchema, AttachResponseSchema } from '@zkl/protocol';
 import { describe, expect, it } from 'vitest';
 import { operationsOf, repliesFrame } from './attach-frames.js';
@@ -16,7 +16,7 @@ function encode(request: MessageInitShape<typeof AttachRequestSchema>): Uint8Arr
 }
 
 describe('repliesFrame', () => {
-  it.each(firstInQuickTier(LENGTHS, 4))("makes the schema's bytes of %i bytes of replies", (length) => {
+  it.each(LENGTHS.slice(0, sample(4, Infinity)))("makes the schema's bytes of %i bytes of replies", (length) => {
     const replies = bytesOf(length);
     const expected = frameOf(toBinary(AttachResponseSchema, create(AttachResponseSchema, { replies })));
     expect(Buffer.compare(repliesFrame(replies), expected)).toBe(0);
@@ -24,7 +24,7 @@ describe('repliesFrame', () => {
 });
 
 describe('operationsOf', () => {
-  it.each(firstInQuickTier(LENGTHS, 4))('finds %i bytes of operations that stand alone', (length) => {
+  it.each(LENGTHS.slice(0, sample(4, Infinity)))('finds %i bytes of operations that stand alone', (length) => {
     const operations = bytesOf(length);
     expect(Buffer.compare(operationsOf(encode({ operations }))!, operations)).toBe(0);
   });

@@ -71,7 +71,7 @@ it('allows a quarter of the TTL for drift during a long wait', () => {
   expect(validMs(1_000, 60_000)).toBe(60_000 + 950 - 250);
 });
 
-it('does not renew a lease whose heartbeat gets no response', async () => {
+it('does not renew a lease whose heartbeat gets no response', { tags: 'slow' }, async () => {
   locks.before('heartbeat', () => new Promise(() => undefined));
   await expect(renew(locks.call(), lease)).rejects.toHaveProperty('failure');
 });

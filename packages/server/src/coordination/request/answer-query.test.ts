@@ -1,4 +1,3 @@
-import { firstInQuickTier } from '@zkl/dev-tools/quick-tier';
 import { finishRead, PAGE_BYTES_DEFAULT, type ReadSteps } from '@zkl/state-machine';
 import {
   LEVEL_MAX,
@@ -69,7 +68,7 @@ describe('a count in steps', () => {
     expect(counted).toEqual(answerOne(tree.state, query(QUERY_COUNT, '/top'), tree.zxid, 1, undefined));
   });
 
-  it('starts over if the history has lost a change', () => {
+  it('starts over if the history has lost a change', { tags: 'slow' }, () => {
     const tree = largeTree();
     const flood = Array.from({ length: 2_000 }, (_, n) => create(`/top/0${n}`));
     const counted = drive(answerCount(tree.state, '/top', 1, undefined), (step) => step === 1 && tree.apply(...flood));
@@ -87,29 +86,24 @@ describe('a multi-read in steps', () => {
   const content = ({ zxid, answers }: { zxid: unknown; answers: readonly object[] }): string =>
     JSON.stringify([zxid, answers.map((answer) => ({ ...answer, zxid: 0 }))]);
 
-  it.each<[string, (step: number) => Command[]]>(
-    firstInQuickTier(
-      [
-        ['znodes come and go everywhere', churn],
-        ['a value changes', () => [{ kind: 'set', path: '/top/a/7', data: Uint8Array.of(1), expectedVersion: -1 }]],
-        ['a missing znode is created', () => [create('/new')]],
-        ['a quota is set', () => [{ kind: 'setQuota', path: '/top', quota: { countSoft: 1 } }]],
-        [
-          'a sequence advances',
-          (step) => [
-            {
-              kind: 'transaction',
-              compares: [],
-              then: [{ kind: 'advanceSequence', path: '/top2', next: 10 + step }],
-              else: [],
-            },
-          ],
-        ],
-        ['the history loses a change', (step) => Array.from({ length: 1_100 }, (_, n) => create(`/top2/${step}-${n}`))],
+  it.each<[string, (step: number) => Command[]]>([
+    ['znodes come and go everywhere', churn],
+    ['a value changes', () => [{ kind: 'set', path: '/top/a/7', data: Uint8Array.of(1), expectedVersion: -1 }]],
+    ['a missing znode is created', () => [create('/new')]],
+    ['a quota is set', () => [{ kind: 'setQuota', path: '/top', quota: { countSoft: 1 } }]],
+    [
+      'a sequence advances',
+      (step) => [
+        {
+          kind: 'transaction',
+          compares: [],
+          then: [{ kind: 'advanceSequence', path: '/top2', next: 10 + step }],
+          else: [],
+        },
       ],
-      2,
-    ),
-  )('shows only the last state if %s', (_name, change) => {
+    ],
+    ['the history loses a change', (step) => Array.from({ length: 1_100 }, (_, n) => create(`/top2/${step}-${n}`))],
+  ])('shows only the last state if %s', { tags: 'slow' }, (_name, change) => {
     const tree = largeTree();
     const history = { id: new Uint8Array(16).fill(1), parent: undefined };
     const limits = { valueBytesMax: 1_024, sessionsMax: 1 };

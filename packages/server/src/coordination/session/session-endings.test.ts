@@ -1,5 +1,4 @@
 import type { Zxid } from '@zkl/consensus';
-import { firstInQuickTier } from '@zkl/dev-tools/quick-tier';
 import { ChangeView } from '@zkl/state-machine';
 import { encodeCommand, type Command, type Result } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
@@ -208,8 +207,9 @@ describe('the end of a session', () => {
     expect(leaders.names()).toEqual([]);
   });
 
-  it.each(firstInQuickTier(['leaving', 'noQuorum', 'diskFull'] as const))(
+  it.each(['leaving', 'noQuorum', 'diskFull'] as const)(
     'keeps its order if any proposal gets %s',
+    { tags: 'slow' },
     async (refusal) => {
       // The proposals are the marker, three deletions and the close.
       for (let refusesAfter = 0; refusesAfter < 5; refusesAfter++) {

@@ -1,5 +1,6 @@
+import { sample } from '@zkl/dev-tools/sample';
 import fc from 'fast-check';
-import { describe, expect, inject, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { Timeline, type TimelinePoint } from './timeline.js';
 
 const at = (counter: number) => ({ epoch: 1, counter });
@@ -30,7 +31,7 @@ describe('a timeline', () => {
           expect(known).toBeGreaterThanOrEqual(ageMs - Math.max(25, (2 * ageMs) / 1_000));
         }
       }),
-      { numRuns: inject('isShortRun') ? 6 : 30 },
+      { numRuns: sample(6, 30) },
     );
   });
 

@@ -87,7 +87,7 @@ describe('a member request', () => {
     },
   );
 
-  it('gives up on an unanswered announcement long before the timeout of other requests', async () => {
+  it('gives up on an unanswered announcement long before the timeout of other requests', { tags: 'slow' }, async () => {
     const leader = await serverThatReplies(1, undefined, { limits: { forwardTimeoutMs: 600_000 } });
     const limits = { connectTimeoutMs: 100, handshakeTimeoutMs: 300, probeTimeoutMs: 50, forwardTimeoutMs: 600_000 };
     const { transport } = await joiner({ limits });

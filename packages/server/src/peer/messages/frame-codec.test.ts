@@ -1,6 +1,7 @@
+import { sample } from '@zkl/dev-tools/sample';
 import fc from 'fast-check';
 import type { Block, Message, Zxid } from '@zkl/consensus';
-import { describe, expect, inject, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { decodeForwardReplies, decodeForwards, encodeForwardReplies, encodeForwards } from './forward-codec.js';
 import type { ForwardReply } from './forward-reply.js';
 import { FrameCursor } from '../frames/frame-cursor.js';
@@ -132,7 +133,7 @@ describe('messages as frames', () => {
         const decoded = framesOf(bytesOf(messages), lengths).map((frame) => decodeMessage(new FrameCursor(frame)));
         expect(decoded.map(withoutRecords)).toEqual(messages.map(withoutRecords));
       }),
-      { numRuns: inject('isShortRun') ? 40 : 200 },
+      { numRuns: sample(40, 200) },
     );
   });
 
@@ -150,7 +151,7 @@ describe('messages as frames', () => {
           if (decode().length > 0) throw new Error('delivered');
         }).not.toThrow('delivered');
       }),
-      { numRuns: inject('isShortRun') ? 200 : 1_000 },
+      { numRuns: sample(200, 1_000) },
     );
   });
 
@@ -181,7 +182,7 @@ describe('messages as frames', () => {
           expect(error).toBeInstanceOf(PeerError);
         }
       }),
-      { numRuns: inject('isShortRun') ? 400 : 2_000 },
+      { numRuns: sample(400, 2_000) },
     );
   });
 

@@ -1,5 +1,5 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { firstInQuickTier } from '@zkl/dev-tools/quick-tier';
+import { sample } from '@zkl/dev-tools/sample';
 import { LogStoreError } from '@zkl/log-store';
 import { ZnodeStateMachine } from '@zkl/state-machine';
 import { decodeCommand } from '@zkl/wire';
@@ -13,27 +13,24 @@ const HOUR_MS = 3_600_000;
 afterEach(() => void vi.useRealTimers());
 
 it.each(
-  firstInQuickTier(
-    [
-      { bootstrapLevel: 4, level: 0, wanted: 2, zookeeperEnabled: false, atOnce: [3] },
-      { bootstrapLevel: 2, level: 0, wanted: 2, zookeeperEnabled: false, atOnce: [1, 2] },
-      { bootstrapLevel: 2, level: 0, wanted: 1, zookeeperEnabled: false, atOnce: [1] },
-      { bootstrapLevel: 0, level: 0, wanted: 2, zookeeperEnabled: false, atOnce: [] },
-      { bootstrapLevel: 4, level: 0, wanted: 1, zookeeperEnabled: true, atOnce: [4] },
-      { bootstrapLevel: 2, level: 1, wanted: 1, zookeeperEnabled: true, atOnce: [] },
-      { bootstrapLevel: 2, level: 3, wanted: 1, zookeeperEnabled: true, atOnce: [4] },
-      { levelMax: 5, bootstrapLevel: 5, level: 0, wanted: 2, zookeeperEnabled: true, atOnce: [5] },
-      { levelMax: 5, bootstrapLevel: 4, level: 0, wanted: 1, zookeeperEnabled: false, atOnce: [3] },
-      { levelMax: 5, bootstrapLevel: 4, level: 3, wanted: 1, zookeeperEnabled: false, atOnce: [] },
-      { levelMax: 5, bootstrapLevel: 0, level: 3, wanted: 1, zookeeperEnabled: true, atOnce: [4] },
-      { levelMax: 5, bootstrapLevel: 2, level: 0, wanted: 2, zookeeperEnabled: false, atOnce: [1, 2] },
-      { levelMax: 6, bootstrapLevel: 6, level: 0, wanted: 1, zookeeperEnabled: false, atOnce: [6] },
-      { levelMax: 6, bootstrapLevel: 5, level: 0, wanted: 1, zookeeperEnabled: false, atOnce: [5] },
-      { levelMax: 6, bootstrapLevel: 5, level: 5, wanted: 1, zookeeperEnabled: true, atOnce: [] },
-      { levelMax: 6, bootstrapLevel: 0, level: 5, wanted: 1, zookeeperEnabled: false, atOnce: [] },
-    ],
-    3,
-  ),
+  [
+    { bootstrapLevel: 4, level: 0, wanted: 2, zookeeperEnabled: false, atOnce: [3] },
+    { bootstrapLevel: 2, level: 0, wanted: 2, zookeeperEnabled: false, atOnce: [1, 2] },
+    { bootstrapLevel: 2, level: 0, wanted: 1, zookeeperEnabled: false, atOnce: [1] },
+    { bootstrapLevel: 0, level: 0, wanted: 2, zookeeperEnabled: false, atOnce: [] },
+    { bootstrapLevel: 4, level: 0, wanted: 1, zookeeperEnabled: true, atOnce: [4] },
+    { bootstrapLevel: 2, level: 1, wanted: 1, zookeeperEnabled: true, atOnce: [] },
+    { bootstrapLevel: 2, level: 3, wanted: 1, zookeeperEnabled: true, atOnce: [4] },
+    { levelMax: 5, bootstrapLevel: 5, level: 0, wanted: 2, zookeeperEnabled: true, atOnce: [5] },
+    { levelMax: 5, bootstrapLevel: 4, level: 0, wanted: 1, zookeeperEnabled: false, atOnce: [3] },
+    { levelMax: 5, bootstrapLevel: 4, level: 3, wanted: 1, zookeeperEnabled: false, atOnce: [] },
+    { levelMax: 5, bootstrapLevel: 0, level: 3, wanted: 1, zookeeperEnabled: true, atOnce: [4] },
+    { levelMax: 5, bootstrapLevel: 2, level: 0, wanted: 2, zookeeperEnabled: false, atOnce: [1, 2] },
+    { levelMax: 6, bootstrapLevel: 6, level: 0, wanted: 1, zookeeperEnabled: false, atOnce: [6] },
+    { levelMax: 6, bootstrapLevel: 5, level: 0, wanted: 1, zookeeperEnabled: false, atOnce: [5] },
+    { levelMax: 6, bootstrapLevel: 5, level: 5, wanted: 1, zookeeperEnabled: true, atOnce: [] },
+    { levelMax: 6, bootstrapLevel: 0, level: 5, wanted: 1, zookeeperEnabled: false, atOnce: [] },
+  ].slice(0, sample(3, Infinity)),
 )(
   'needs one rollback window beyond level $bootstrapLevel, from $level, wanting $wanted, ZooKeeper $zookeeperEnabled',
   async ({ levelMax = 4, bootstrapLevel, level, wanted, zookeeperEnabled, atOnce }) => {

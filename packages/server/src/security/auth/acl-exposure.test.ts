@@ -53,7 +53,7 @@ it('warns once about an unprotected ACL, and reports it until the znode or the g
   expect(exposure.check()).toBe(false);
 });
 
-it('a search ends when its policy is replaced', { tags: 'slow' }, () => {
+it('a search ends when its policy is replaced', () => {
   const { exposure, trust } = setUp(2_500);
   exposure.check();
   trust.policy = policyOpening('/other');

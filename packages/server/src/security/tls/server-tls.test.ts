@@ -1,4 +1,3 @@
-import { firstInQuickTier } from '@zkl/dev-tools/quick-tier';
 import 'reflect-metadata';
 import { KeyObject, webcrypto } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -90,33 +89,31 @@ function setUp(initial: Files, tls: ServerOptionsInput['tls'] = { peers: 'requir
 
 const daysUntil = (atMs = NaN): number => Math.round((atMs - Date.now()) / DAY_MS);
 
-it.each<[string, Files]>(
-  firstInQuickTier([
-    ['an intermediate CA in certFile', GOOD],
-    ['an intermediate CA in caFile', [[own], [issuing, root]]],
+it.each<[string, Files]>([
+  ['an intermediate CA in certFile', GOOD],
+  ['an intermediate CA in caFile', [[own], [issuing, root]]],
+  [
+    'unused roots',
     [
-      'unused roots',
-      [
-        [own, issuing],
-        [former, foreign, root],
-      ],
+      [own, issuing],
+      [former, foreign, root],
     ],
+  ],
+  [
+    'an expired cross-certificate',
     [
-      'an expired cross-certificate',
-      [
-        [own, issuing, crossSigned],
-        [root, former],
-      ],
+      [own, issuing, crossSigned],
+      [root, former],
     ],
+  ],
+  [
+    'an expired copy of an intermediate CA',
     [
-      'an expired copy of an intermediate CA',
-      [
-        [own, expired],
-        [issuing, root],
-      ],
+      [own, expired],
+      [issuing, root],
     ],
-  ]),
-)('accepts %s, and reports the expiry of the chain in use', async (_, files) => {
+  ],
+])('accepts %s, and reports the expiry of the chain in use', async (_, files) => {
   const tls = { peers: 'required', clientCertificates: 'required' } as const;
   expect(await setUp(files, tls).check()).toEqual([]);
   const { start, reload, errors } = setUp([[own, issuing, root], [root]], tls);
