@@ -34,6 +34,8 @@ export class Clients {
    * of events are queued for it, which can happen on a busy machine.
    */
   readonly #watcher: sdk.Client;
+  /** The prefix of all paths. */
+  readonly #root: string;
   readonly #faults: string[] = [];
   /**
    * By path: the version after the last write that was sent, and after the last that was
@@ -54,7 +56,8 @@ export class Clients {
   #resets = 0;
   #hasEvents = false;
 
-  private constructor(clients: readonly sdk.Client[], watcher: sdk.Client) {
+  private constructor(clients: readonly sdk.Client[], watcher: sdk.Client, root: string) {
+    this.#root = root;
     this.#clients = clients;
     this.#watcher = watcher;
   }
@@ -63,12 +66,12 @@ export class Clients {
   static async start(
     { createClient, Lock }: Sdk,
     endpoints: readonly string[],
-    { count = 8, rate }: { readonly count?: number; readonly rate: number },
+    { count = 8, rate, root = '/' }: { readonly count?: number; readonly rate: number; readonly root?: string },
   ): Promise<Clients> {
     const clients = Array.from({ length: count }, () => createClient({ endpoints }));
-    const all = new Clients(clients, createClient({ endpoints }));
+    const all = new Clients(clients, createClient({ endpoints }), root);
     const [first, second] = clients as [sdk.Client, sdk.Client];
-    await first.create('/load');
+    await first.create(`${root}load`);
     await Promise.all(all.#paths().map(([client, path]) => client.create(path, 'first')));
     await all.#hold(Lock, first, second);
     await all.#watch(all.#watcher);
@@ -111,7 +114,10 @@ export class Clients {
   /** Returns each path with the one client that writes to it. */
   #paths(): [sdk.Client, string][] {
     return this.#clients.flatMap((client, at) =>
-      Array.from({ length: PATHS_PER_CLIENT }, (_, n): [sdk.Client, string] => [client, `/load/${at}-${n}`]),
+      Array.from({ length: PATHS_PER_CLIENT }, (_, n): [sdk.Client, string] => [
+        client,
+        `${this.#root}load/${at}-${n}`,
+      ]),
     );
   }
 
@@ -146,8 +152,9 @@ export class Clients {
   }
 
   async #hold(Lock: Sdk['Lock'], holder: sdk.Client, other: sdk.Client): Promise<void> {
-    this.#holding = await new Lock(await holder.session({ timeoutMs: SESSION_TIMEOUT_MS }), '/lock').acquire();
-    const waiter = new Lock(await other.session({ timeoutMs: SESSION_TIMEOUT_MS }), '/lock');
+    const path = `${this.#root}lock`;
+    this.#holding = await new Lock(await holder.session({ timeoutMs: SESSION_TIMEOUT_MS }), path).acquire();
+    const waiter = new Lock(await other.session({ timeoutMs: SESSION_TIMEOUT_MS }), path);
     waiter.acquire({ signal: this.#waiting.signal }).then(
       () => this.#faults.push('two hold the lock'),
       (error: unknown) => {
@@ -157,7 +164,7 @@ export class Clients {
   }
 
   async #watch(client: sdk.Client): Promise<void> {
-    const watch = client.watch('/load', { scope: 'subtree', stat: true, bufferMax: 1_000_000 });
+    const watch = client.watch(`${this.#root}load`, { scope: 'subtree', stat: true, bufferMax: 1_000_000 });
     await watch.ready();
     this.#watching = (async () => {
       for await (const event of watch) this.#onEvent(event);

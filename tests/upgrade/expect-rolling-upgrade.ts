@@ -1,21 +1,28 @@
 import { spawnSync } from 'node:child_process';
+import { createClient } from '@zkl/client-sdk';
+import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { nodeDisk, openDataFolder } from '@zkl/log-store';
 import { expect } from 'vitest';
 import { writeFormat } from '../../packages/log-store/src/directory/identity.js';
 import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import type { Sdk } from './clients.js';
 import type { JobSdk } from './deployed-job.js';
 import { thisRelease, type BuiltRelease } from './programs.js';
 import { changeReleases } from './trial.js';
 
-const WRITES_PER_SECOND = 500;
+/** For the clients of each release. */
+const WRITES_PER_SECOND = 250;
 
-/** Upgrades three servers under load, downgrades and upgrades them again. No call may fail. */
-export async function expectRollingUpgrade(last: BuiltRelease, sdk: Sdk, jobSdk?: JobSdk): Promise<void> {
+/**
+ * Upgrades three servers, downgrades and upgrades them again, under the load of clients of both
+ * releases. No call may fail.
+ */
+export async function expectRollingUpgrade(last: BuiltRelease): Promise<void> {
   const current = thisRelease(process.env['ZKL_SERVER_PROGRAM'] as string);
   const releases = [last.server, current, last.server, current];
   const cliProgram = process.env['CLI_PROGRAM_UNDER_TEST'] as string;
-  const report = await changeReleases({ releases, cliProgram, sdk, jobSdk, rate: WRITES_PER_SECOND });
+  const jobSdk = 'schedule' in last.sdk ? (last.sdk as unknown as JobSdk) : undefined;
+  const sdks = { sdk: last.sdk, otherSdk: { createClient, Lock }, jobSdk };
+  const report = await changeReleases({ releases, cliProgram, ...sdks, rate: WRITES_PER_SECOND });
   expect(report.faults).toEqual([]);
   expect(report.writes).toBeGreaterThan(WRITES_PER_SECOND);
   expect(report.equalStates).toBe(true);

@@ -1,14 +1,13 @@
 import { createClient } from '@zkl/client-sdk';
-import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { startLateWriter } from '../support/late-write.js';
-import type { JobSdk } from './deployed-job.js';
 import { expectRollingUpgrade, startOnFormat } from './expect-rolling-upgrade.js';
 import { BuiltRelease } from './programs.js';
 import { startRelease } from './release-servers.js';
 import {
   isInHistory,
+  PREVIOUS_RELEASE,
   RELEASE_0_1,
   RELEASE_0_2,
   RELEASE_0_3,
@@ -44,25 +43,10 @@ async function build(release: Release): Promise<BuiltRelease> {
 }
 
 describe.skipIf(!isInHistory(RELEASE_0_1.commit))('earlier releases', () => {
-  it.each(RELEASES)(
-    'no call of a client of release $name fails during a rolling upgrade and rollback of its servers',
-    async (release) => {
-      const built = await build(release);
-      await expectRollingUpgrade(built, built.sdk);
-    },
-  );
-
-  it.each([RELEASE_0_1, RELEASE_0_3, RELEASE_0_4, RELEASE_0_5])(
-    'no call of a current client fails during a rolling upgrade from release $name and a rollback',
-    async (release) => expectRollingUpgrade(await build(release), { createClient, Lock }),
-  );
-
-  it.each([RELEASE_0_6, RELEASE_0_7, RELEASE_0_8, RELEASE_0_9, RELEASE_0_10])(
-    'in a rolling upgrade from release $name, no call of a current client fails, and a job has no gap',
-    async (release) => {
-      const built = await build(release);
-      await expectRollingUpgrade(built, { createClient, Lock }, (await import(built.sdkModule)) as JobSdk);
-    },
+  // `upgrade.test.ts` has the previous release.
+  it.each(RELEASES.filter((release) => release !== PREVIOUS_RELEASE))(
+    'in a rolling upgrade from release $name and a rollback, no call of its clients or of current ones fails',
+    async (release) => expectRollingUpgrade(await build(release)),
   );
 
   it.each(RELEASES)('servers of release $name refuse a write that was given up, after the next', async (release) => {

@@ -43,6 +43,8 @@ export interface TrialOptions {
   /** The path of this release's bundled `zkl`, which decides when the next server may stop. */
   readonly cliProgram: string;
   readonly sdk: Sdk;
+  /** A second group of clients, with its own znodes. The report has only its faults. */
+  readonly otherSdk?: Sdk | undefined;
   /**
    * Runs and checks a {@link DeployedJob}, which starts with this SDK. One of its instances is
    * replaced whenever all servers have changed their release.
@@ -60,12 +62,13 @@ export interface TrialOptions {
  * Meanwhile clients write, hold a lock and watch, and no call may fail.
  */
 export async function changeReleases(options: TrialOptions): Promise<TrialReport> {
-  const { releases, cliProgram, sdk, jobSdk, rate, onChange } = options;
+  const { releases, cliProgram, sdk, otherSdk, jobSdk, rate, onChange } = options;
   const [first, ...others] = releases as [ServerProgram, ...ServerProgram[]];
   await using cleanup = new Cleanup();
   const cluster = await startRelease(cleanup, first);
   const job = jobSdk && new DeployedJob(cleanup, cluster.endpoints, jobSdk);
   const clients = await Clients.start(sdk, cluster.endpoints, { rate });
+  const more = otherSdk && (await Clients.start(otherSdk, cluster.endpoints, { count: 2, rate, root: '/other-' }));
   const wait = (): Promise<void> => waitAsDocumented(cliProgram, cluster.endpoints);
   try {
     const changes: Change[] = [];
@@ -81,10 +84,11 @@ export async function changeReleases(options: TrialOptions): Promise<TrialReport
       job?.replaceOne();
     }
     const report = await clients.finish();
+    const faults = [...report.faults, ...((await more?.finish())?.faults ?? [])];
     await job?.check();
-    return { ...report, changes, histories, equalStates: await hasEqualStates(cluster) };
+    return { ...report, faults, changes, histories, equalStates: await hasEqualStates(cluster) };
   } finally {
-    await clients.close();
+    await Promise.all([clients.close(), more?.close()]);
   }
 }
 

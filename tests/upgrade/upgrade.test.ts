@@ -1,7 +1,4 @@
-import { createClient } from '@zkl/client-sdk';
-import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { JobSdk } from './deployed-job.js';
 import { expectRollingUpgrade, startOnFormat } from './expect-rolling-upgrade.js';
 import { BuiltRelease } from './programs.js';
 import { isInHistory, PREVIOUS_RELEASE } from './release-source.js';
@@ -15,7 +12,7 @@ describe.skipIf(!isInHistory(PREVIOUS_RELEASE.commit))(`three servers of release
   afterAll(() => last.remove());
 
   it('in an upgrade, rollback and upgrade under load, no call fails, and a job has no gap or overlap', async () =>
-    expectRollingUpgrade(last, { createClient, Lock }, (await import(last.sdkModule)) as JobSdk));
+    expectRollingUpgrade(last));
 
   it('servers of the previous release refuse a data directory of a later format, and say why', async () => {
     const { status, output } = await startOnFormat(last, 9);
