@@ -1,5 +1,6 @@
 import { ByteWriter } from '@zkl/wire';
 import { Connection } from './connection/connection.js';
+import { Overtakes } from './connection/overtakes.js';
 import type { SharedState } from './connection/shared-state.js';
 import { wordResponse, WORDS, type Word } from './four-letter-words.js';
 import type { ClientSocket, Host } from './host.js';
@@ -36,6 +37,7 @@ export class FrontEnd<Socket extends ClientSocket = ClientSocket> {
       counters: new Counters(),
       log: new ThrottledLog(host.logger, host.runtime),
       watches: new WatchTable(host, limits, () => this.#onHistoryGap()),
+      overtakes: new Overtakes(host.runtime, limits.overtakesMax),
       operations: new ByteWriter(65_536),
       onClosed: (socket) => {
         this.#connections.delete(socket);
@@ -48,7 +50,18 @@ export class FrontEnd<Socket extends ClientSocket = ClientSocket> {
     const { counters, watches } = this.#shared;
     const { requests, oversizedResponses, refusedConnects } = counters;
     const connections = this.#connections.size;
-    return { requests, connections, watches: watches.size, oversizedResponses, refusedConnects };
+    return { requests, connections, watches: watches.index.size, oversizedResponses, refusedConnects };
+  }
+
+  /**
+   * The age of the oldest event whose watches have yet to fire, or that a connection could not send
+   * in its last turn. 0 if there is none. Events that wait for their client to read do not count.
+   */
+  get oldestEventAgeMs(): number {
+    const nowMs = this.#host.runtime.nowMs();
+    let atMs = this.#shared.watches.oldestEventAtMs ?? nowMs;
+    for (const connection of this.#connections.values()) atMs = Math.min(atMs, connection.oldestEventAtMs ?? nowMs);
+    return nowMs - atMs;
   }
 
   /** Takes over a paused socket. `head` holds the bytes read so far, which match a signature. */
@@ -102,7 +115,7 @@ export class FrontEnd<Socket extends ClientSocket = ClientSocket> {
       isServing: host.isServing,
       appliedZxid: host.appliedZxid,
       counters,
-      watches: watches.size,
+      watches: watches.index.size,
       status: () => host.status(socket),
       load: () => ({
         connections: this.#connections.size,

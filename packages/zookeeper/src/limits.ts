@@ -35,6 +35,14 @@ export interface FrontEndLimits {
   readonly copiedEventsMax: number;
   /** The watch events that a connection sends before other connections have their turn. */
   readonly sliceEventsMax: number;
+  /** The same for a connection that sends ahead of its turn, after a confirmed heartbeat. */
+  readonly heartbeatEventsMax: number;
+  /** The connections that may send the events of a lock ahead of the delivery queue in one turn. */
+  readonly overtakesMax: number;
+  /** The watches that fire in one turn of the event loop. */
+  readonly turnWatchesMax: number;
+  /** The requests that a connection reads ahead to find pings, while its events fill the output. */
+  readonly readAheadBytesMax: number;
   /** The size limit of a list of names, and of a multiRead response. */
   readonly responseBytesMax: number;
   /** The number of paths that a connection may watch. The server's memory budget limits all. */
@@ -68,6 +76,10 @@ export const DEFAULT_FRONT_END_LIMITS: FrontEndLimits = {
   bufferedBytesMax: 256 * MIB,
   copiedEventsMax: 8,
   sliceEventsMax: 16_384,
+  heartbeatEventsMax: 64,
+  overtakesMax: 64,
+  turnWatchesMax: 16_384,
+  readAheadBytesMax: 65_536,
   responseBytesMax: 16 * MIB,
   watchesMax: 1_000_000,
   watchBytesMax: 256 * MIB,

@@ -5,7 +5,7 @@ import { AuthIds } from '../operations/auth-ids.js';
 import { EMPTY, type ClientContext, type Response } from '../operations/client-context.js';
 import { ERROR, EVENT, OP } from '../protocol.js';
 import type { PendingEvents } from '../watches/event-log.js';
-import type { WatchTable } from '../watches/watch-table.js';
+import type { WatchIndex } from '../watches/watch-index.js';
 import { Fifo } from './fifo.js';
 import type { FrameOutput } from './frame-output.js';
 import { Heartbeats } from './heartbeats.js';
@@ -39,7 +39,7 @@ export interface SessionConnection {
 export class ClientSession implements ClientContext {
   readonly link: Link;
   readonly auth: AuthIds;
-  readonly watches: WatchTable;
+  readonly watches: WatchIndex;
   readonly watchedPaths = new Map<string, number>();
   watchedBytes = 0;
   isClosed = false;
@@ -49,6 +49,12 @@ export class ClientSession implements ClientContext {
   readonly #connection: SessionConnection;
   readonly #writes: WriteSequencer;
   readonly #pings = new Fifo<{ readonly xid: number; readonly heartbeat: number }>();
+  /**
+   * Requests that were read ahead while waiting events filled the output, so that the pings behind
+   * them are answered. They enter the queue when it has room.
+   */
+  readonly #deferred = new Fifo<Request>();
+  #deferredBytes = 0;
   /** Starts the auth request at the end of the queue, once all earlier requests are done. */
   #startAuth: (() => void) | undefined;
   /** A request keeps its whole chunk in memory, so it is charged for the pings before it. */
@@ -65,7 +71,7 @@ export class ClientSession implements ClientContext {
     this.#shared = shared;
     this.#connection = connection;
     this.link = link;
-    this.watches = shared.watches;
+    this.watches = shared.watches.index;
     this.auth = new AuthIds(link, shared.limits.authIdsMax);
     this.heartbeats = new Heartbeats(attached.timeoutMs, connect.atMs, (number) => link.ping(number));
     this.queue = new RequestQueue(shared, this, output, connect.lastSeen, {
@@ -99,11 +105,38 @@ export class ClientSession implements ClientContext {
 
   /** The number of requests that await a response. */
   get outstanding(): number {
-    return this.queue.length + this.#pings.length;
+    return this.#requestCount + this.#pings.length;
+  }
+
+  /** The same without pings. */
+  get #requestCount(): number {
+    return this.queue.length + this.#deferred.length;
+  }
+
+  /** The memory that those requests hold. */
+  get requestBytes(): number {
+    return this.queue.bytes + this.#deferredBytes;
+  }
+
+  get hasDeferredRequests(): boolean {
+    return this.#deferred.length > 0;
   }
 
   get acceptsRequests(): boolean {
-    return this.#state === 'open' && this.#pings.length < this.#shared.limits.requestsMax && this.queue.hasRoom;
+    if (this.#state !== 'open' || this.#pings.length >= this.#shared.limits.requestsMax) return false;
+    return this.#hasRoom || this.#mayReadAhead;
+  }
+
+  get #hasRoom(): boolean {
+    return !this.hasDeferredRequests && this.queue.hasRoom;
+  }
+
+  /** True if the output is full of events that wait for the server, and not for the client. */
+  get #mayReadAhead(): boolean {
+    const { output } = this.#connection;
+    const { requestsMax, readAheadBytesMax } = this.#shared.limits;
+    if (this.#deferred.length >= requestsMax || this.#deferredBytes >= readAheadBytesMax) return false;
+    return output.hasEvents && !output.isBlocked && this.queue.isOutputFull;
   }
 
   get isSessionClosed(): boolean {
@@ -125,6 +158,12 @@ export class ClientSession implements ClientContext {
     else decodeBody(request, frame, this);
     if (op === OP.sasl) this.#connection.onSaslRequest();
     if (op === OP.closeSession || request.response === ERROR.authFailed) this.#state = 'closing';
+    if (this.#hasRoom) return this.#enqueue(request, nowMs);
+    this.#deferred.push(request);
+    this.#deferredBytes += request.bytes;
+  }
+
+  #enqueue(request: Request, nowMs: number): void {
     this.queue.add(request);
     if (request.write !== undefined || request.syncPath !== undefined) this.#writes.add(request);
     else if (this.queue.length === 1) this.queue.advance(nowMs);
@@ -134,7 +173,7 @@ export class ClientSession implements ClientContext {
     const replies = decodeReplies(bytes);
     if (replies === undefined) throw new Error('the link sent replies that cannot be decoded');
     const hasResponses = replies.every((reply) => this.#writes.onReply(reply));
-    this.queue.advance(nowMs);
+    this.queue.advance(nowMs, !hasResponses || this.#state === 'closing');
     if (!hasResponses) this.#connection.close('a write failed with an error that ZooKeeper lacks');
   }
 
@@ -156,8 +195,13 @@ export class ClientSession implements ClientContext {
   /** Adds all responses that are ready to the output. */
   advance(nowMs: number): void {
     this.queue.advance(nowMs);
+    while (this.hasDeferredRequests && this.queue.hasRoom && !this.isClosed) {
+      const request = this.#deferred.shift()!;
+      this.#deferredBytes -= request.bytes;
+      this.#enqueue(request, nowMs);
+    }
     while ((this.#pings.first?.heartbeat ?? Infinity) <= this.heartbeats.confirmed) {
-      this.queue.respondToPing(this.#pings.shift()!.xid);
+      this.queue.respondToPing(this.#pings.shift()!.xid, this.#requestCount === 0);
     }
   }
 
@@ -166,14 +210,16 @@ export class ClientSession implements ClientContext {
     this.auth.clearCache();
     this.#writes.submit();
     // A heartbeat that arrives after `closeSession` would end the link before the response.
-    if (this.#state !== 'closing' || this.queue.length > 1) this.heartbeats.sendIfDue(nowMs);
-    if (this.#startAuth !== undefined && this.queue.length === 1) this.#startAuth();
+    if (this.#state !== 'closing' || this.queue.length > 1 || this.hasDeferredRequests)
+      this.heartbeats.sendIfDue(nowMs);
+    if (this.#startAuth !== undefined && this.#requestCount === 1) this.#startAuth();
   }
 
   close(): void {
     this.isClosed = true;
     this.#writes.close();
     while (this.#pings.length > 0) this.#pings.shift();
+    while (this.hasDeferredRequests) this.#deferred.shift();
     this.watches.removeAll(this, this.#shared.host.runtime);
   }
 

@@ -32,6 +32,8 @@ export class Connection implements SessionConnection {
   #isRunDue = false;
   /** True while the server's delivery queue lets this connection send events. */
   #hasTurn = false;
+  /** True from a confirmed heartbeat until the next flush, which then does not wait for a turn. */
+  #isFlushDue = false;
   #isClosed = false;
 
   constructor(shared: SharedState, socket: ClientSocket, createLink: (events: LinkEvents) => Link) {
@@ -46,7 +48,7 @@ export class Connection implements SessionConnection {
     this.link = createLink({
       onAttached: (attached) => this.#handle(() => this.#onAttached(attached)),
       onReplies: (replies) => this.#handle(() => this.#session?.onReplies(replies, this.#nowMs())),
-      onPong: (number) => this.#handle(() => this.#session?.heartbeats.onConfirmed(number)),
+      onPong: (number) => this.#handle(() => this.#onPong(number)),
       onWantsMore: () => this.wake(),
       onEvicted: () => this.drop("the server has no memory left for buffers, and this client's use the most"),
       onEnd: (isExpired, reason) => this.#handle(() => this.#onLinkEnd(isExpired, reason)),
@@ -59,6 +61,11 @@ export class Connection implements SessionConnection {
 
   get outstanding(): number {
     return this.#session?.outstanding ?? 0;
+  }
+
+  /** When the oldest event was encoded that waits for another turn, and not for the client. */
+  get oldestEventAtMs(): number | undefined {
+    return this.output.isBlocked ? undefined : this.output.oldestEventAtMs;
   }
 
   /** Starts reading. `head` holds the bytes that were read from the socket before. */
@@ -83,7 +90,7 @@ export class Connection implements SessionConnection {
         this.drop('the client neither sent nor read anything for its session timeout');
       } else {
         // The client's pings may be among the requests that this server is too busy to read.
-        if (this.#isPaused && !this.output.isBlocked) session.heartbeats.onActivity();
+        if ((this.#isPaused || session.hasDeferredRequests) && !this.output.isBlocked) session.heartbeats.onActivity();
         session.submit(nowMs);
       }
     } catch (error) {
@@ -192,6 +199,16 @@ export class Connection implements SessionConnection {
     this.wake();
   }
 
+  /**
+   * A client drops a connection on which it receives nothing for two thirds of its session timeout,
+   * and sends no pings while it sends requests. Both lead to a heartbeat, so sending something
+   * after each keeps the connection alive however long the delivery queue is.
+   */
+  #onPong(number: number): void {
+    this.#session?.heartbeats.onConfirmed(number);
+    this.#isFlushDue = true;
+  }
+
   #onInputEnd(): void {
     this.#isInputEnded = true;
     // The client may have moved to another server. Its requests would get the newest attachment
@@ -240,15 +257,19 @@ export class Connection implements SessionConnection {
 
   #flush(): void {
     const { output } = this;
-    const { host, limits } = this.#shared;
+    const { host, limits, overtakes } = this.#shared;
     const session = this.#session;
+    if (output.isEmpty) this.#isFlushDue = false;
     if (session === undefined || output.isEmpty || output.isBlocked) return;
     // The clock is read again, because the process may have been suspended since `#run` began.
     if (!session.allowsOutput(this.#nowMs())) return;
     const delivery = deliveryOf(host);
-    if (output.hasEvents && !this.#hasTurn && !delivery.maySend) return delivery.wait(this.#onTurn);
-    const wasFull = session.queue.unsentBytes >= limits.unsentBytesPause;
-    output.flush(limits.sliceEventsMax);
+    const hasTurn = !output.hasEvents || this.#hasTurn || delivery.maySend;
+    const mayOvertake = !hasTurn && (this.#isFlushDue || (output.hasOnlyOwnEvents && overtakes.tryTake()));
+    if (!hasTurn && !mayOvertake) return delivery.wait(this.#onTurn);
+    const wasFull = session.queue.isOutputFull;
+    this.#isFlushDue = false;
+    output.flush(hasTurn ? limits.sliceEventsMax : limits.heartbeatEventsMax);
     if (wasFull || !output.isEmpty) host.runtime.nextTurn(() => this.wake());
   }
 
@@ -279,15 +300,15 @@ export class Connection implements SessionConnection {
 
   #checkMemory(): void {
     if (this.#isClosed) return;
-    const queue = this.#session?.queue;
-    const unsentBytes = queue?.unsentBytes ?? 0;
+    const session = this.#session;
+    const unsentBytes = session?.queue.unsentBytes ?? 0;
     const { unsentBytesMax, bufferedBytesMax } = this.#shared.limits;
     if (unsentBytes > unsentBytesMax) return this.drop(`the client left more than ${unsentBytesMax} bytes unread`);
-    const bytes = this.#input.bufferedBytes + (queue?.bytes ?? 0) + unsentBytes;
+    const bytes = this.#input.bufferedBytes + (session?.requestBytes ?? 0) + unsentBytes;
     if (bytes > bufferedBytesMax) return this.drop(`its requests and responses take over ${bufferedBytesMax} bytes`);
     const { sharedBytes } = this.output;
-    // A connection that may not send is not in the delivery queue, which bounds the shared events.
-    const isQueued = sharedBytes > 0 && this.#session?.allowsOutput(this.#nowMs()) === true;
+    // Shared events are in memory once, unless this connection keeps them because it may not send.
+    const isQueued = sharedBytes > 0 && session?.allowsOutput(this.#nowMs()) === true;
     return this.link.setBuffered(isQueued ? bytes - sharedBytes : bytes);
   }
 

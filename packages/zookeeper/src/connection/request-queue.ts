@@ -1,7 +1,7 @@
 import { finishRead } from '@zkl/state-machine';
 import { compareZxids, ZXID_ZERO, type Zxid } from '@zkl/wire';
 import { JuteWriter } from '../jute.js';
-import { EMPTY, type ClientContext, type Response } from '../operations/client-context.js';
+import type { ClientContext, Response } from '../operations/client-context.js';
 import { errorNumber } from '../operations/error-numbers.js';
 import { writeResult } from '../operations/writes.js';
 import { ERROR, JAVA_FRAME_BYTES_MAX, OP } from '../protocol.js';
@@ -55,7 +55,6 @@ export class RequestQueue {
   #heldEventBytes = 0;
   #sequence = 0;
   #lastReadSequence = 0;
-  #sentZxid: Zxid;
   /** The time spent on reads since the queue last yielded. */
   #readMs = 0;
   #isYielding = false;
@@ -65,7 +64,7 @@ export class RequestQueue {
     this.#shared = shared;
     this.#client = client;
     this.#output = output;
-    this.#sentZxid = lastSeen;
+    output.zxid = lastSeen;
     this.#events = events;
   }
 
@@ -85,7 +84,11 @@ export class RequestQueue {
   get hasRoom(): boolean {
     const { limits } = this.#shared;
     if (this.#isYielding || this.length >= limits.requestsMax || this.bytes >= limits.requestBytesMax) return false;
-    return this.#waitingScans.size < limits.scansMax && this.unsentBytes < limits.unsentBytesPause;
+    return this.#waitingScans.size < limits.scansMax && !this.isOutputFull;
+  }
+
+  get isOutputFull(): boolean {
+    return this.unsentBytes >= this.#shared.limits.unsentBytesPause;
   }
 
   add(request: Request): void {
@@ -110,10 +113,15 @@ export class RequestQueue {
     }
   }
 
-  /** Moves responses to the output, up to the first request that must wait. */
-  advance(nowMs: number): void {
+  /**
+   * Moves responses to the output, up to the first request that must wait.
+   *
+   * @param isLastChance - The connection is about to close, so it cannot wait for a time slice.
+   */
+  advance(nowMs: number, isLastChance = false): void {
     const { watches, counters } = this.#shared;
     watches.dispatch();
+    if (watches.isBehind && this.length > 0 && !this.#takeEvents(isLastChance)) return;
     for (let request = this.#requests.first; request !== undefined; request = this.#requests.first) {
       if (this.#client.isClosed || !this.#respond(request)) return;
       this.#requests.shift();
@@ -124,11 +132,34 @@ export class RequestQueue {
     }
   }
 
-  /** Adds a ping response, which overtakes the queue. Call `advance` first. */
-  respondToPing(xid: number): void {
-    // A queued `setWatches` may still report changes from before the applied zxid.
-    const zxid = this.length > 0 ? this.#sentZxid : this.#raiseSentZxid(this.#shared.host.appliedZxid);
-    this.#writeFrame(this.#output.frames, xid, zxid, EMPTY);
+  /**
+   * Takes this connection's events from a watch table that is behind. Many connections with many
+   * watches may ask in one turn, so it counts as a slow read. Returns false if it must wait.
+   */
+  #takeEvents(isLastChance: boolean): boolean {
+    const { watches, host } = this.#shared;
+    const { link, watchedPaths } = this.#client;
+    if (link.isSliceSpent && watchedPaths.size > 0 && !isLastChance) {
+      this.#yield(false);
+      return false;
+    }
+    const startMs = host.runtime.nowMs();
+    watches.deliverTo(this.#client);
+    link.chargeSlice(host.runtime.nowMs() - startMs);
+    return true;
+  }
+
+  /**
+   * Adds a ping response, which overtakes the queue. Call `advance` first.
+   *
+   * @param isIdle - False if a request waits. It may be a `setWatches`, which still reports changes
+   *   from before the applied zxid.
+   */
+  respondToPing(xid: number, isIdle: boolean): void {
+    const { watches, host, counters } = this.#shared;
+    if (isIdle && !watches.isBehind) this.#raiseSentZxid(host.appliedZxid);
+    counters.framesSent += 1;
+    this.#output.addPingResponse(xid);
   }
 
   addEvents(events: PendingEvents): void {
@@ -149,11 +180,12 @@ export class RequestQueue {
   runReadsBefore(write: Request): void {
     const { watches, host, limits } = this.#shared;
     watches.dispatch();
+    if (this.hasReadBefore(write)) watches.deliverTo(this.#client);
     while (!this.#client.isClosed && this.hasReadBefore(write)) {
       // A barrier cannot yield, and after it the read would see too late a state.
       if (this.#readMs >= limits.barrierMsMax) return this.#events.onBarrierTimeout();
       const request = this.#waitingReads.first!;
-      const zxid = isSetWatches(request) ? this.#sentZxid : host.appliedZxid;
+      const zxid = isSetWatches(request) ? this.#output.zxid : host.appliedZxid;
       request.heldBytes = this.#runRead(request, this.#held, () => zxid, true)!;
       request.readZxid = zxid;
       this.#heldReads.push(request);
@@ -174,10 +206,10 @@ export class RequestQueue {
     } else if (request.readZxid !== undefined) this.#release(request, request.readZxid);
     else if (request.read !== undefined) {
       const hasBegun = request.steps !== undefined;
-      if (this.#isYielding || (!hasBegun && this.unsentBytes >= this.#shared.limits.unsentBytesPause)) return false;
+      if (this.#isYielding || (!hasBegun && this.isOutputFull)) return false;
       if (this.#client.link.isSliceSpent) this.#yield(hasBegun);
       // A client may restore its watches in several requests, which all refer to its last zxid.
-      const zxid = (): Zxid => (isSetWatches(request) ? this.#sentZxid : this.#currentZxid());
+      const zxid = (): Zxid => (isSetWatches(request) ? this.#output.zxid : this.#currentZxid());
       while (!this.#isYielding && !this.#client.isClosed) if (this.#runRead(request, frames, zxid)) return true;
       return false;
     } else if (response === undefined) return false;
@@ -240,8 +272,8 @@ export class RequestQueue {
   }
 
   #raiseSentZxid(zxid: Zxid): Zxid {
-    if (compareZxids(zxid, this.#sentZxid) > 0) this.#sentZxid = zxid;
-    return this.#sentZxid;
+    if (compareZxids(zxid, this.#output.zxid) > 0) this.#output.zxid = zxid;
+    return this.#output.zxid;
   }
 
   #beginFrame(out: JuteWriter, xid: number, zxid: Zxid, error: number): number {

@@ -4,6 +4,7 @@ import type { FrontEndLimits } from '../limits.js';
 import type { Counters } from '../stats.js';
 import type { ThrottledLog } from '../throttled-log.js';
 import type { WatchTable } from '../watches/watch-table.js';
+import type { Overtakes } from './overtakes.js';
 
 /** What the connections of one front end share. */
 export interface SharedState {
@@ -12,6 +13,7 @@ export interface SharedState {
   readonly counters: Counters;
   readonly log: ThrottledLog;
   readonly watches: WatchTable;
+  readonly overtakes: Overtakes;
   /** Scratch space for encoding writes. Each use ends within one synchronous call. */
   readonly operations: ByteWriter;
   /** The connection of this socket has closed, and leaves the socket to the front end. */

@@ -1,14 +1,14 @@
 import type { ReadSteps } from '@zkl/state-machine';
 import type { Link } from '../host.js';
 import type { JuteWriter } from '../jute.js';
-import type { Watcher, WatchTable } from '../watches/watch-table.js';
+import type { Watcher, WatchIndex } from '../watches/watch-index.js';
 import type { AuthIds } from './auth-ids.js';
 
 /** What operations need to know about the client that sent them. */
 export interface ClientContext extends Watcher {
   readonly link: Link;
   readonly auth: AuthIds;
-  readonly watches: WatchTable;
+  readonly watches: WatchIndex;
   readonly responseBytesMax: number;
   readonly frameBytesMax: number;
 }

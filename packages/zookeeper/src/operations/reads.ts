@@ -13,7 +13,7 @@ import {
 } from '@zkl/wire';
 import { JuteError, type JuteReader, type JuteWriter } from '../jute.js';
 import { ERROR, OP } from '../protocol.js';
-import { WATCH } from '../watches/watch-table.js';
+import { WATCH } from '../watches/watch-index.js';
 import { digestUser } from './auth-ids.js';
 import type { ClientContext, Read, Response } from './client-context.js';
 import { errorNumber } from './error-numbers.js';

@@ -5,7 +5,7 @@ import { compareZxids, OPEN_ACL, QUERY_EXISTS, type Zxid } from '@zkl/wire';
 import { JuteError, JuteReader } from '../jute.js';
 import { ERROR, EVENT, OP } from '../protocol.js';
 import { singleEvent } from '../watches/event-log.js';
-import { WATCH } from '../watches/watch-table.js';
+import { WATCH } from '../watches/watch-index.js';
 import { EMPTY, STEP_ITEMS, type ClientContext, type Read, type Response } from './client-context.js';
 import { isSystemPath, systemZnode } from '../system-znodes.js';
 

@@ -11,6 +11,8 @@ export type AdmitEvent = (type: number, path: string, acl: Acl) => boolean;
 
 /** The watch events of consecutive changes, each encoded once for all connections. */
 export class EventLog {
+  /** When its first event was encoded. Undefined for an event that `setWatches` reports. */
+  readonly startedAtMs: number | undefined;
   readonly #frames = new JuteWriter();
   /** Where each frame begins, followed by the end of the last. */
   readonly #offsets = [0];
@@ -18,6 +20,10 @@ export class EventLog {
   readonly #paths: string[] = [];
   readonly #acls: Acl[] = [];
   readonly #listBytes = new Map<readonly number[], number>();
+
+  constructor(startedAtMs?: number) {
+    this.startedAtMs = startedAtMs;
+  }
 
   get length(): number {
     return this.#types.length;
@@ -63,22 +69,22 @@ export class EventLog {
   }
 }
 
-/** The events in a log that one connection has yet to send. */
+/** Events in a log that a connection has yet to send. Many connections can hold the same object. */
 export class PendingEvents {
+  readonly log: EventLog;
+  /** Ascending indexes into the log. */
+  readonly lists: readonly (readonly number[])[];
+  /** True if other connections watch one of the same paths. */
+  readonly isShared: boolean;
   /** At least their size. Some may be duplicates, or not be admitted. */
-  bytes = 0;
+  readonly bytes: number = 0;
   /** At least their number. */
-  count = 0;
-  readonly #log: EventLog;
-  readonly #lists: readonly (readonly number[])[];
-  /** The lists merged, in ascending order. Merging waits for the connection's turn. */
-  #indexes: ArrayLike<number> | undefined;
-  #at = 0;
+  readonly count: number = 0;
 
-  /** @param lists - Ascending indexes into the log, which other connections may share. */
-  constructor(log: EventLog, lists: readonly (readonly number[])[]) {
-    this.#log = log;
-    this.#lists = lists;
+  constructor(log: EventLog, lists: readonly (readonly number[])[], isShared: boolean) {
+    this.log = log;
+    this.lists = lists;
+    this.isShared = isShared;
     for (const list of lists) {
       this.count += list.length;
       this.bytes += log.bytesOf(list);
@@ -87,13 +93,37 @@ export class PendingEvents {
   }
 
   get isSmallPartOfLog(): boolean {
-    return 4 * this.bytes < this.#log.bytes;
+    return 4 * this.bytes < this.log.bytes;
+  }
+
+  /** The heap that each connection needs for them: a reference, or an object with its arrays. */
+  get ownBytes(): number {
+    return this.isShared && this.lists.length === 1 ? 16 : 200 + 8 * this.lists.length;
+  }
+}
+
+/** The position of one connection in the events that it is sending. */
+export class EventCursor {
+  /** At least the size of the remaining events. */
+  bytes: number;
+  readonly log: EventLog;
+  readonly #indexes: ArrayLike<number>;
+  #at = 0;
+
+  constructor({ log, lists, count, bytes }: PendingEvents) {
+    this.log = log;
+    this.bytes = bytes;
+    this.#indexes = merge(lists, count);
+  }
+
+  get isDone(): boolean {
+    return this.#at === this.#indexes.length;
   }
 
   /** Takes up to `countMax` events, and writes those admitted. Returns how many it took. */
   write(out: JuteWriter, countMax: number, admit: AdmitEvent): number {
-    const log = this.#log;
-    const indexes = (this.#indexes ??= merge(this.#lists, this.count));
+    const { log } = this;
+    const indexes = this.#indexes;
     const taken = Math.min(countMax, indexes.length - this.#at);
     // Consecutive events are copied together.
     let [from, to] = [0, 0];
@@ -108,8 +138,7 @@ export class PendingEvents {
       to = index + 1;
     }
     log.copy(from, to, out);
-    this.count = indexes.length - this.#at;
-    if (this.count === 0) this.bytes = 0;
+    if (this.isDone) this.bytes = 0;
     return taken;
   }
 }
@@ -118,7 +147,7 @@ export class PendingEvents {
 export function singleEvent(type: number, path: string, acl: Acl): PendingEvents {
   const log = new EventLog();
   log.add(type, path, acl);
-  return new PendingEvents(log, [[0]]);
+  return new PendingEvents(log, [[0]], false);
 }
 
 /** A client gets an event once, however many of its watches match. */

@@ -151,13 +151,21 @@ describe('many events', () => {
     expect([client.isClosed, client.events.length]).toEqual([false, 25]);
   });
 
-  it('are not charged to each connection while they wait for the server', async () => {
+  it.each([
+    [1, 208],
+    [2, 16],
+  ])('cost each of %i connections only its reference while they wait for the server', async (count, bytes) => {
     const { host, writer, client, link } = await start();
-    await client.call(r.addWatch('/a', true));
+    for (const one of [client, (await host.connect()).client].slice(0, count)) await one.call(r.addWatch('/a', true));
+    await host.settle();
     host.sendsLeft = 0;
+    for (const operation of [r.create, r.delete]) await writer.call(r.multi(...paths.map((path) => operation(path))));
+    await host.settle();
+    expect([client.events.length, link.bufferedBytes]).toEqual([0, 2 * bytes]);
+    host.runWaitingSends();
     await writer.call(r.multi(...paths.map((path) => r.create(path))));
     await host.settle();
-    expect([client.events.length, link.bufferedBytes]).toEqual([0, 0]);
+    expect([client.events.length, link.bufferedBytes]).toEqual([50, bytes]);
   });
 
   it('count against the limit of unsent bytes before they are copied', async () => {

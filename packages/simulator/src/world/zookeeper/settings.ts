@@ -115,6 +115,7 @@ function drawLimits(random: Random, { seed, bounds }: { seed: number; bounds: Wo
   const hasSmallTurns = bounds.server.delivery !== undefined;
   const draw = (name: keyof FrontEndLimits, rate: number, ...small: number[]): number =>
     random.chance(rate) ? random.pick(small) : DEFAULT_FRONT_END_LIMITS[name];
+  const turns = new Random(seed, 3_005);
   return {
     connectTimeoutMs: draw('connectTimeoutMs', 0.3, 200, 1_000),
     requestsMax: draw('requestsMax', 0.3, 1, 3),
@@ -127,8 +128,12 @@ function drawLimits(random: Random, { seed, bounds }: { seed: number; bounds: Wo
     unsentBytesPause: draw('unsentBytesPause', 0.4, 1, 300),
     unsentBytesMax: draw('unsentBytesMax', 0.1, 600, 2_000),
     bufferedBytesMax: draw('bufferedBytesMax', 0.1, 1_000, 3_000),
-    copiedEventsMax: hasSmallTurns ? 0 : DEFAULT_FRONT_END_LIMITS.copiedEventsMax,
+    copiedEventsMax: hasSmallTurns ? turns.pick([0, 0, 1]) : DEFAULT_FRONT_END_LIMITS.copiedEventsMax,
     sliceEventsMax: hasSmallTurns ? new Random(seed, 3_004).pick([1, 3]) : DEFAULT_FRONT_END_LIMITS.sliceEventsMax,
+    heartbeatEventsMax: turns.pick([0, 1, DEFAULT_FRONT_END_LIMITS.heartbeatEventsMax]),
+    overtakesMax: turns.pick([0, 1, DEFAULT_FRONT_END_LIMITS.overtakesMax]),
+    turnWatchesMax: turns.pick([1, 1, 3, DEFAULT_FRONT_END_LIMITS.turnWatchesMax]),
+    readAheadBytesMax: turns.pick([0, 100, DEFAULT_FRONT_END_LIMITS.readAheadBytesMax]),
     responseBytesMax: draw('responseBytesMax', 0.1, 80),
     watchesMax: draw('watchesMax', 0.1, 2, 4),
     watchBytesMax: DEFAULT_FRONT_END_LIMITS.watchBytesMax,
