@@ -190,3 +190,26 @@ it('`--wait` ends after the timeout of the connection string, or of the shell', 
   ]);
   for (const { code, stderr } of results) expect([code, stderr]).toEqual([1, expect.stringContaining('after 300 ms')]);
 });
+
+it('notes watch events that stay late, with the owner of the most watches, and passes the check', async () => {
+  await using cleanup = new Cleanup();
+  // With turns of this size, the delivery queue sends nothing.
+  const dependencies = { bounds: { delivery: { turnBytes: 0, overtakingBytes: 0 } } };
+  const { baseUrl } = await startServer(cleanup, { dependencies });
+  const [watcher, writer] = [0, 1].map(() => cleanup.use(createClient({ endpoints: [baseUrl] })));
+  const metric = async (name: string): Promise<number> => {
+    const text = await (await fetch(`${baseUrl}/metrics`)).text();
+    return Number(new RegExp(`^${name}{.*} (.*)$`, 'm').exec(text)?.[1]);
+  };
+  const events = watcher!.watch('/late')[Symbol.asyncIterator]();
+  events.next().catch(() => undefined);
+  await until(async () => (await metric('zkl_watches')) === 1);
+  await writer!.put('/late', '');
+  const status = (...more: string[]) => zkl(['status', '--endpoints', baseUrl, ...more]);
+  const note = /server 1 has sent watch events late for .*; address 127\.0\.0\.1 has the most watches there \(1\)/;
+  expect((await status()).stderr).not.toMatch(note);
+  await expect.poll(async () => (await status()).stderr, { timeout: 30_000, interval: 1_000 }).toMatch(note);
+  const check = await status('--check', '--json', '--ignore', Object.keys(PROBLEMS).join());
+  expect([check.code, check.stdout]).toEqual([0, expect.stringMatching(note)]);
+  expect(await metric('zkl_watch_lag_seconds')).toBeGreaterThanOrEqual(10);
+});

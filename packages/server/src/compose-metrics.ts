@@ -29,6 +29,7 @@ export function composeMetrics(
     zookeeper,
     auth: context.accessControl,
     coordination: () => coordination.counts,
+    watchLagMs: () => layers.watchLag.ageMs,
     owners: () => coordination.inspection.usage(),
     members: () => countMembers(replica),
     level: () => replica.state.rules.level,

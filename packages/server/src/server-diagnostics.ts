@@ -41,6 +41,7 @@ export function diagnosticsReader(context: RunContext, layers: DataLayers): () =
       refusals,
       lags: layers.coordination.inspection.activity.lastingLags,
       loopStalls: context.loopStalls.recent,
+      watchLag: layers.watchLag.lasting,
       refusedCredentials: context.accessControl.refusals.credentials.recent,
     });
   };

@@ -318,6 +318,7 @@ const registry = /*@__PURE__*/ describeOutline({
       inodes: 1,
       loopStalls: "LoopStalls",
       refusedCredentials: "RefusedCredentials",
+      watchLag: "WatchLag",
     },
     LevelMember: {
       serverId: 13,
@@ -412,6 +413,12 @@ const registry = /*@__PURE__*/ describeOutline({
       count: 1,
       lastAddress: 9,
       lastAgoMs: 1,
+    },
+    WatchLag: {
+      ageMs: 1,
+      lastedMs: 1,
+      owner: 9,
+      ownerWatches: 1,
     },
   },
   services: {
@@ -536,4 +543,6 @@ export type LoopStalls = full.LoopStalls;
 export const LoopStallsSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.LoopStalls") as typeof full.LoopStallsSchema;
 export type RefusedCredentials = full.RefusedCredentials;
 export const RefusedCredentialsSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.RefusedCredentials") as typeof full.RefusedCredentialsSchema;
+export type WatchLag = full.WatchLag;
+export const WatchLagSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.WatchLag") as typeof full.WatchLagSchema;
 export const InspectService = /*@__PURE__*/ registry.getService("zkl.v1.InspectService") as typeof full.InspectService;

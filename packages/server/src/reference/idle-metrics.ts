@@ -14,6 +14,7 @@ export const idleMetrics: MetricsSource = {
   requestsInFlight: () => 0,
   requestBytesInFlight: () => 0,
   connections: () => 0,
+  watchLagMs: () => 0,
   coordination: () => ({
     sessions: 0,
     attached: 0,

@@ -7,7 +7,8 @@ import type { ClusterFacts } from './facts.js';
  *
  * @param span - Formats a duration in milliseconds.
  */
-export function observationsOf({ reports, data }: ClusterFacts, span: (ms: number) => string): string[] {
+export function observationsOf(facts: ClusterFacts, span: (ms: number) => string): string[] {
+  const { reports, data } = facts;
   const lines: string[] = [];
   if (typeof data !== 'string' && data.longestWait !== undefined) {
     const { path, waitedMs, waiterCount } = data.longestWait;
@@ -24,5 +25,17 @@ export function observationsOf({ reports, data }: ClusterFacts, span: (ms: numbe
   }
   if (reports.some(({ diagnostics }) => diagnostics?.loopStalls === undefined))
     lines.push('not checked on servers of release 0.11 or earlier: waits for locks, refused credentials');
-  return lines.map(escapeControls);
+  return [...watchLagsOf(facts, span), ...lines.map(escapeControls)];
+}
+
+/** The observations about servers that have been sending watch events late for a while. */
+export function watchLagsOf({ reports }: ClusterFacts, span: (ms: number) => string): string[] {
+  return reports
+    .toSorted((a, b) => a.serverId - b.serverId)
+    .flatMap(({ serverId, diagnostics }) => {
+      if (diagnostics?.watchLag === undefined) return [];
+      const { ageMs, lastedMs, owner, ownerWatches } = diagnostics.watchLag;
+      const lag = `server ${serverId} has sent watch events late for ${span(lastedMs)}, now by ${span(ageMs)}`;
+      return escapeControls(owner === '' ? lag : `${lag}; ${owner} has the most watches there (${ownerWatches})`);
+    });
 }

@@ -158,3 +158,12 @@ it('mentions a long wait and refused credentials, which are no problems', () => 
   ]);
   expect(observationsOf(factsOf(), String)).toEqual([]);
 });
+
+it('mentions late watch events, which are no problem', () => {
+  const watchLag = { ageMs: 3_000, lastedMs: 20_000, owner: 'caller a\u202e', ownerWatches: 400 };
+  const facts = factsOf({ reports: reportsOf({ watchLag }) });
+  expect([problemsOf(facts), notCheckedOf(facts)]).toEqual([[], []]);
+  expect(observationsOf(facts, (ms) => `${ms} ms`)).toEqual([
+    'server 1 has sent watch events late for 20000 ms, now by 3000 ms; caller a\\u{202e} has the most watches there (400)',
+  ]);
+});

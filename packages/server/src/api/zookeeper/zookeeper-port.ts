@@ -70,6 +70,10 @@ export class ZooKeeperPort {
     return this.#frontEnd?.stats;
   }
 
+  get oldestEventAgeMs(): number {
+    return this.#frontEnd?.oldestEventAgeMs ?? 0;
+  }
+
   /** Takes over a paused socket. Returns false, and leaves it open, if the protocol is disabled. */
   accept(socket: Socket, head: Buffer): boolean {
     if (this.#frontEnd !== undefined) this.#frontEnd.accept(socket, head);

@@ -18,7 +18,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file zkl/v1/inspect.proto.
  */
 export const file_zkl_v1_inspect: GenFile = /*@__PURE__*/
-  fileDesc("ChR6a2wvdjEvaW5zcGVjdC5wcm90bxIGemtsLnYxIhEKD092ZXJ2aWV3UmVxdWVzdCLEAgoQT3ZlcnZpZXdSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISMAoLbWVtYmVyX2xpc3QYAiABKAsyGy56a2wudjEuTGlzdE1lbWJlcnNSZXNwb25zZRIlCgdyZXBvcnRzGAMgAygLMhQuemtsLnYxLk1lbWJlclJlcG9ydBITCgtyZW1vdmVkX2lkcxgEIAMoDRIkCgdzZWNvbmRzGAUgAygLMhMuemtsLnYxLldyaXRlU2Vjb25kEg4KBm5vd19tcxgGIAEoARIYChBjaGFuZ2VzX3NpbmNlX21zGAcgASgBEhwKBWxldmVsGAggASgLMg0uemtsLnYxLkxldmVsEiwKDm1lbWJlcl9jaGFuZ2VzGAkgAygLMhQuemtsLnYxLk1lbWJlckNoYW5nZSJwCgxNZW1iZXJDaGFuZ2USDQoFYXRfbXMYASABKAESDQoFZXBvY2gYAiABKA0SEQoJc2VydmVyX2lkGAMgASgNEiAKBHJvbGUYBCABKA4yEi56a2wudjEuTWVtYmVyUm9sZRINCgVhZGRlZBgFIAEoCCKGAgoMTWVtYmVyUmVwb3J0EiYKBnN0YXR1cxgBIAEoCzIWLnprbC52MS5TdGF0dXNSZXNwb25zZRIoCgxyb2xlX2NoYW5nZXMYAiADKAsyEi56a2wudjEuUm9sZUNoYW5nZRISCgpkYXRhX2J5dGVzGAMgASgEEhYKDmRhdGFfYnl0ZXNfbWF4GAQgASgEEjAKC21lbWJlcl9saXN0GAUgASgLMhsuemtsLnYxLkxpc3RNZW1iZXJzUmVzcG9uc2USHAoFbGV2ZWwYBiABKAsyDS56a2wudjEuTGV2ZWwSKAoLZGlhZ25vc3RpY3MYByABKAsyEy56a2wudjEuRGlhZ25vc3RpY3MimAMKC0RpYWdub3N0aWNzEhcKD2Rpc2tfZnJlZV9ieXRlcxgBIAEoARIXCg9kaXNrX3NpemVfYnl0ZXMYAiABKAESGAoQcGVuZGluZ193cml0ZV9tcxgDIAEoARIcChR1bnNhZmVfY2x1c3Rlcl9zdGF0ZRgEIAEoCRIaChJpc19mb3JfZGV2ZWxvcG1lbnQYBSABKAgSFgoOc3RhdGVfZGl2ZXJnZWQYBiABKAgSHwoXYXV0aG9yaXR5X2V4cGlyZXNfYXRfbXMYByABKAESIQoIcmVmdXNhbHMYCCADKAsyDy56a2wudjEuUmVmdXNhbBIgCgRsYWdzGAkgAygLMhIuemtsLnYxLkxhc3RpbmdMYWcSEwoLZnJlZV9pbm9kZXMYCiABKAESDgoGaW5vZGVzGAsgASgBEicKC2xvb3Bfc3RhbGxzGAwgASgLMhIuemtsLnYxLkxvb3BTdGFsbHMSNwoTcmVmdXNlZF9jcmVkZW50aWFscxgNIAEoCzIaLnprbC52MS5SZWZ1c2VkQ3JlZGVudGlhbHMiNAoKTG9vcFN0YWxscxISCgpibG9ja2VkX21zGAEgASgBEhIKCmxvbmdlc3RfbXMYAiABKAEiTgoSUmVmdXNlZENyZWRlbnRpYWxzEg0KBWNvdW50GAEgASgBEhQKDGxhc3RfYWRkcmVzcxgCIAEoCRITCgtsYXN0X2Fnb19tcxgDIAEoASI4CgdSZWZ1c2FsEg0KBW93bmVyGAEgASgJEg0KBWxpbWl0GAIgASgJEg8KB2xhcmdlc3QYAyABKAkiMgoKTGFzdGluZ0xhZxIRCglzZXJ2ZXJfaWQYASABKA0SEQoJbGFnX2J5dGVzGAIgASgBInoKClJvbGVDaGFuZ2USDQoFYXRfbXMYASABKAESGgoEcm9sZRgCIAEoDjIMLnprbC52MS5Sb2xlEg8KB3NlcnZpbmcYAyABKAgSDQoFZXBvY2gYBCABKA0SEQoJbGVhZGVyX2lkGAUgASgNEg4KBnJlYXNvbhgGIAEoCSJBCgtXcml0ZVNlY29uZBITCgtzZWNvbmRzX2FnbxgBIAEoDRIOCgZ3cml0ZXMYAiABKA0SDQoFZXBvY2gYAyABKA0iZQoTTGlzdFNlc3Npb25zUmVxdWVzdBIRCglwYWdlX3NpemUYASABKA0SDgoGY3Vyc29yGAIgASgNEhMKC3Nlc3Npb25faWRzGAMgAygEEhYKDmVwaGVtZXJhbHNfbWF4GAQgASgNIokBChRMaXN0U2Vzc2lvbnNSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISJQoIc2Vzc2lvbnMYAiADKAsyEy56a2wudjEuU2Vzc2lvbkluZm8SEwoLbmV4dF9jdXJzb3IYAyABKA0SDQoFdG90YWwYBCABKA0i2QEKC1Nlc3Npb25JbmZvEhIKCnNlc3Npb25faWQYASABKAQSEgoKdGltZW91dF9tcxgCIAEoDRIXCg9lcGhlbWVyYWxfY291bnQYAyABKA0SEgoKZXBoZW1lcmFscxgEIAMoCRIlCgZjbGllbnQYBSABKAsyFS56a2wudjEuU2Vzc2lvbkNsaWVudBIaCg1leHBpcmVzX2luX21zGAYgASgNSACIAQESDgoGZW5kaW5nGAcgASgIEhAKCGlzX2xlYXNlGAggASgIQhAKDl9leHBpcmVzX2luX21zIooBCg1TZXNzaW9uQ2xpZW50EgwKBG5hbWUYASABKAkSDgoGY2FsbGVyGAIgASgJEg8KB2FkZHJlc3MYAyABKAkSEAoIcHJvdG9jb2wYBCABKAkSEQoJc2VydmVyX2lkGAUgASgNEhEKCWNvbm5lY3RlZBgGIAEoCBISCgphdHRhY2htZW50GAcgASgEIhQKEkxpc3RDbGllbnRzUmVxdWVzdCJlChNMaXN0Q2xpZW50c1Jlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchImCgdzZXJ2ZXJzGAIgAygLMhUuemtsLnYxLlNlcnZlckNsaWVudHMibQoNU2VydmVyQ2xpZW50cxIRCglzZXJ2ZXJfaWQYASABKA0SIwoFc3RhdGUYAiABKA4yFC56a2wudjEuQ2xpZW50c1N0YXRlEiQKB2NsaWVudHMYAyADKAsyEy56a2wudjEuQ2xpZW50VXNhZ2UihwIKC0NsaWVudFVzYWdlEg4KBmNhbGxlchgBIAEoCRIPCgdhZGRyZXNzGAIgASgJEhMKC2Nvbm5lY3Rpb25zGAMgASgNEhAKCHNlc3Npb25zGAQgASgNEg8KB3dhdGNoZXMYBSABKA0SFAoMbWVtb3J5X2J5dGVzGAYgASgBEhsKE3JlcXVlc3RzX3Blcl9zZWNvbmQYByABKAESGwoTZmFpbHVyZXNfcGVyX3NlY29uZBgIIAEoARIQCghyZXF1ZXN0cxgJIAEoARIQCghmYWlsdXJlcxgKIAEoARIQCghyZWZ1c2FscxgLIAEoARIZChFhdHRhY2hlZF9zZXNzaW9ucxgMIAEoDSJ9ChBMaXN0TG9ja3NSZXF1ZXN0EgwKBHBhdGgYASABKAkSEQoJcGFnZV9zaXplGAIgASgNEg4KBmN1cnNvchgDIAEoCRIRCgljb250ZW5kZWQYBCABKAgSEAoIY29udGFpbnMYBSABKAkSEwoLZW50cmllc19tYXgYBiABKA0imAEKEUxpc3RMb2Nrc1Jlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIfCgVsb2NrcxgCIAMoCzIQLnprbC52MS5Mb2NrSW5mbxITCgtuZXh0X2N1cnNvchgDIAEoCRIlCghzZXNzaW9ucxgEIAMoCzITLnprbC52MS5TZXNzaW9uSW5mbyK8AQoITG9ja0luZm8SDAoEcGF0aBgBIAEoCRIiCgdob2xkZXJzGAIgAygLMhEuemtsLnYxLkxvY2tFbnRyeRIiCgd3YWl0ZXJzGAMgAygLMhEuemtsLnYxLkxvY2tFbnRyeRIUCgxob2xkZXJfY291bnQYBCABKA0SFAoMd2FpdGVyX2NvdW50GAUgASgNEhMKC2lzX2VsZWN0aW9uGAYgASgIEhkKEWNvbmZsaWN0aW5nX2tpbmRzGAcgAygJIsEBCglMb2NrRW50cnkSDAoEcGF0aBgBIAEoCRIeCgRtb2RlGAIgASgOMhAuemtsLnYxLkxvY2tNb2RlEhIKCnNlc3Npb25faWQYAyABKAQSDQoFY3p4aWQYBCABKAQSFQoNY3JlYXRlZF9hdF9tcxgFIAEoARIRCgRkYXRhGAYgASgMSACIAQESFwoPbG9uZ19kYXRhX2J5dGVzGAcgASgNEhcKD2xvbmdfZGF0YV9zdGFydBgIIAEoDEIHCgVfZGF0YSJSCg9MaXN0Sm9ic1JlcXVlc3QSDAoEcGF0aBgBIAEoCRIhCgRyZWFkGAIgASgLMhMuemtsLnYxLlJlYWRPcHRpb25zEg4KBmN1cnNvchgDIAEoCSJyChBMaXN0Sm9ic1Jlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchINCgVwYXRocxgCIAMoCRITCgtuZXh0X2N1cnNvchgDIAEoCRISCgppc19wYXJ0aWFsGAQgASgIIjEKEENoZWNrRGF0YVJlcXVlc3QSDAoEcGF0aBgBIAEoCRIPCgd3YWl0X21zGAIgASgNIv0CChFDaGVja0RhdGFSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISFAoMam9ic19jaGVja2VkGAIgASgIEhgKEGZhaWxlZF9qb2JfY291bnQYAyABKA0SGwoTdW5oZWFsdGh5X2pvYl9jb3VudBgEIAEoDRInCgtmYWlsZWRfam9icxgFIAMoCzISLnprbC52MS5Kb2JQcm9ibGVtEioKDnVuaGVhbHRoeV9qb2JzGAYgAygLMhIuemtsLnYxLkpvYlByb2JsZW0SFQoNbG9ja3NfY2hlY2tlZBgHIAEoCBIjCglkZWFkbG9ja3MYCCADKAsyEC56a2wudjEuRGVhZGxvY2sSJgoLZnVsbF9xdW90YXMYCSADKAsyES56a2wudjEuRnVsbFF1b3RhEhIKCmlzX3BhcnRpYWwYCiABKAgSJgoMbG9uZ2VzdF93YWl0GAsgASgLMhAuemtsLnYxLkxvY2tXYWl0IkEKCExvY2tXYWl0EgwKBHBhdGgYASABKAkSEQoJd2FpdGVkX21zGAIgASgBEhQKDHdhaXRlcl9jb3VudBgDIAEoDSIrCgpKb2JQcm9ibGVtEgwKBHBhdGgYASABKAkSDwoHbWVzc2FnZRgCIAEoCSItCghEZWFkbG9jaxINCgVwYXRocxgBIAMoCRISCgpzZXNzaW9uX2lkGAIgASgEItkBCglGdWxsUXVvdGESDAoEcGF0aBgBIAEoCRIQCghpc19ieXRlcxgCIAEoCBIMCgR1c2VkGAMgASgBEhcKCmNvdW50X3NvZnQYBCABKAFIAIgBARIXCgpjb3VudF9oYXJkGAUgASgBSAGIAQESFwoKYnl0ZXNfc29mdBgGIAEoAUgCiAEBEhcKCmJ5dGVzX2hhcmQYByABKAFIA4gBAUINCgtfY291bnRfc29mdEINCgtfY291bnRfaGFyZEINCgtfYnl0ZXNfc29mdEINCgtfYnl0ZXNfaGFyZCIkChREZXNjcmliZVpub2RlUmVxdWVzdBIMCgRwYXRoGAEgASgJInwKFURlc2NyaWJlWm5vZGVSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISEQoJY29udGFpbmVyGAIgASgIEg4KBnR0bF9tcxgDIAEoBBIYChBjaGFuZ2VzX3NpbmNlX21zGAQgASgBIkwKFUxpc3RBdHRyaWJ1dGVzUmVxdWVzdBIMCgRwYXRoGAEgASgJEg4KBmN1cnNvchgCIAEoCRIVCg1hdF9sZWFzdF96eGlkGAMgASgEIpUBChZMaXN0QXR0cmlidXRlc1Jlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchInCgZ6bm9kZXMYAiADKAsyFy56a2wudjEuWm5vZGVBdHRyaWJ1dGVzEhMKC25leHRfY3Vyc29yGAMgASgJEhUKDWZlYXR1cmVfbGV2ZWwYBCABKA0idQoPWm5vZGVBdHRyaWJ1dGVzEgwKBHBhdGgYASABKAkSDQoFY3p4aWQYAiABKAQSEQoJY29udGFpbmVyGAMgASgIEg4KBnR0bF9tcxgEIAEoBBIRCgloYXNfcXVvdGEYBSABKAgSDwoHaGFzX2FjbBgGIAEoCCJfChJMaXN0Q2hhbmdlc1JlcXVlc3QSDAoEcGF0aBgBIAEoCRIOCgZjdXJzb3IYAiABKAkSFQoNYXRfbGVhc3RfenhpZBgDIAEoBBIUCgx3aXRoX2FyY2hpdmUYBCABKAgihgIKE0xpc3RDaGFuZ2VzUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEiMKB2NoYW5nZXMYAiADKAsyEi56a2wudjEuUGFzdENoYW5nZRITCgtuZXh0X2N1cnNvchgDIAEoCRIdChVyZW1lbWJlcmVkX2FmdGVyX3p4aWQYBCABKAQSGAoQY2hhbmdlc19zaW5jZV9tcxgFIAEoARIdChVhcmNoaXZlZF90aHJvdWdoX3p4aWQYBiABKAQSHAoUcGFydGlhbF90aHJvdWdoX3p4aWQYByABKAQSFwoPZXBvY2hfZW5kX3p4aWRzGAggAygEItUBCgpQYXN0Q2hhbmdlEiAKBHR5cGUYASABKA4yEi56a2wudjEuQ2hhbmdlVHlwZRIMCgRwYXRoGAIgASgJEgwKBHp4aWQYAyABKAQSDwoHdGltZV9tcxgEIAEoARIOCgZjYWxsZXIYBSABKAkSEwoLZGF0YV9sZW5ndGgYBiABKA0SJQoHZGVsZXRlZBgHIAEoCzIULnprbC52MS5EZWxldGVkWm5vZGUSGgoNcHJldmlvdXNfZGF0YRgIIAEoDEgAiAEBQhAKDl9wcmV2aW91c19kYXRhIpEBCgxEZWxldGVkWm5vZGUSEAoIc2VxdWVuY2UYASABKA0SEQoJY29udGFpbmVyGAIgASgIEg4KBnR0bF9tcxgDIAEoBBIRCgloYXNfcXVvdGEYBCABKAgSDwoHaGFzX2FjbBgFIAEoCBIPCgdleHBpcmVkGAYgASgIEhcKD2FmdGVyX2VwaGVtZXJhbBgHIAEoCCI4ChFFbmRTZXNzaW9uUmVxdWVzdBISCgpzZXNzaW9uX2lkGAEgASgEEg8KB2hpc3RvcnkYAiABKAwiagoSRW5kU2Vzc2lvblJlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIaCg1leHBpcmVzX2luX21zGAIgASgNSACIAQFCEAoOX2V4cGlyZXNfaW5fbXMqpgEKDENsaWVudHNTdGF0ZRIdChlDTElFTlRTX1NUQVRFX1VOU1BFQ0lGSUVEEAASGgoWQ0xJRU5UU19TVEFURV9DT01QTEVURRABEhkKFUNMSUVOVFNfU1RBVEVfUEFSVElBTBACEh0KGUNMSUVOVFNfU1RBVEVfTk9fUkVTUE9OU0UQAxIhCh1DTElFTlRTX1NUQVRFX0VBUkxJRVJfUkVMRUFTRRAEKn0KCExvY2tNb2RlEhkKFUxPQ0tfTU9ERV9VTlNQRUNJRklFRBAAEhcKE0xPQ0tfTU9ERV9FWENMVVNJVkUQARISCg5MT0NLX01PREVfUkVBRBACEhMKD0xPQ0tfTU9ERV9XUklURRADEhQKEExPQ0tfTU9ERV9QRVJNSVQQBDKDBgoOSW5zcGVjdFNlcnZpY2USQgoIT3ZlcnZpZXcSFy56a2wudjEuT3ZlcnZpZXdSZXF1ZXN0GhguemtsLnYxLk92ZXJ2aWV3UmVzcG9uc2UiA5ACARJOCgxMaXN0U2Vzc2lvbnMSGy56a2wudjEuTGlzdFNlc3Npb25zUmVxdWVzdBocLnprbC52MS5MaXN0U2Vzc2lvbnNSZXNwb25zZSIDkAIBEksKC0xpc3RDbGllbnRzEhouemtsLnYxLkxpc3RDbGllbnRzUmVxdWVzdBobLnprbC52MS5MaXN0Q2xpZW50c1Jlc3BvbnNlIgOQAgESRQoJTGlzdExvY2tzEhguemtsLnYxLkxpc3RMb2Nrc1JlcXVlc3QaGS56a2wudjEuTGlzdExvY2tzUmVzcG9uc2UiA5ACARJCCghMaXN0Sm9icxIXLnprbC52MS5MaXN0Sm9ic1JlcXVlc3QaGC56a2wudjEuTGlzdEpvYnNSZXNwb25zZSIDkAIBEkUKCUNoZWNrRGF0YRIYLnprbC52MS5DaGVja0RhdGFSZXF1ZXN0GhkuemtsLnYxLkNoZWNrRGF0YVJlc3BvbnNlIgOQAgESUQoNRGVzY3JpYmVabm9kZRIcLnprbC52MS5EZXNjcmliZVpub2RlUmVxdWVzdBodLnprbC52MS5EZXNjcmliZVpub2RlUmVzcG9uc2UiA5ACARJUCg5MaXN0QXR0cmlidXRlcxIdLnprbC52MS5MaXN0QXR0cmlidXRlc1JlcXVlc3QaHi56a2wudjEuTGlzdEF0dHJpYnV0ZXNSZXNwb25zZSIDkAIBEksKC0xpc3RDaGFuZ2VzEhouemtsLnYxLkxpc3RDaGFuZ2VzUmVxdWVzdBobLnprbC52MS5MaXN0Q2hhbmdlc1Jlc3BvbnNlIgOQAgESSAoKRW5kU2Vzc2lvbhIZLnprbC52MS5FbmRTZXNzaW9uUmVxdWVzdBoaLnprbC52MS5FbmRTZXNzaW9uUmVzcG9uc2UiA5ACAkIOWgx6a2wvdjE7emtsdjFiBnByb3RvMw", [file_zkl_v1_cluster, file_zkl_v1_common, file_zkl_v1_watch]);
+  fileDesc("ChR6a2wvdjEvaW5zcGVjdC5wcm90bxIGemtsLnYxIhEKD092ZXJ2aWV3UmVxdWVzdCLEAgoQT3ZlcnZpZXdSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISMAoLbWVtYmVyX2xpc3QYAiABKAsyGy56a2wudjEuTGlzdE1lbWJlcnNSZXNwb25zZRIlCgdyZXBvcnRzGAMgAygLMhQuemtsLnYxLk1lbWJlclJlcG9ydBITCgtyZW1vdmVkX2lkcxgEIAMoDRIkCgdzZWNvbmRzGAUgAygLMhMuemtsLnYxLldyaXRlU2Vjb25kEg4KBm5vd19tcxgGIAEoARIYChBjaGFuZ2VzX3NpbmNlX21zGAcgASgBEhwKBWxldmVsGAggASgLMg0uemtsLnYxLkxldmVsEiwKDm1lbWJlcl9jaGFuZ2VzGAkgAygLMhQuemtsLnYxLk1lbWJlckNoYW5nZSJwCgxNZW1iZXJDaGFuZ2USDQoFYXRfbXMYASABKAESDQoFZXBvY2gYAiABKA0SEQoJc2VydmVyX2lkGAMgASgNEiAKBHJvbGUYBCABKA4yEi56a2wudjEuTWVtYmVyUm9sZRINCgVhZGRlZBgFIAEoCCKGAgoMTWVtYmVyUmVwb3J0EiYKBnN0YXR1cxgBIAEoCzIWLnprbC52MS5TdGF0dXNSZXNwb25zZRIoCgxyb2xlX2NoYW5nZXMYAiADKAsyEi56a2wudjEuUm9sZUNoYW5nZRISCgpkYXRhX2J5dGVzGAMgASgEEhYKDmRhdGFfYnl0ZXNfbWF4GAQgASgEEjAKC21lbWJlcl9saXN0GAUgASgLMhsuemtsLnYxLkxpc3RNZW1iZXJzUmVzcG9uc2USHAoFbGV2ZWwYBiABKAsyDS56a2wudjEuTGV2ZWwSKAoLZGlhZ25vc3RpY3MYByABKAsyEy56a2wudjEuRGlhZ25vc3RpY3MivQMKC0RpYWdub3N0aWNzEhcKD2Rpc2tfZnJlZV9ieXRlcxgBIAEoARIXCg9kaXNrX3NpemVfYnl0ZXMYAiABKAESGAoQcGVuZGluZ193cml0ZV9tcxgDIAEoARIcChR1bnNhZmVfY2x1c3Rlcl9zdGF0ZRgEIAEoCRIaChJpc19mb3JfZGV2ZWxvcG1lbnQYBSABKAgSFgoOc3RhdGVfZGl2ZXJnZWQYBiABKAgSHwoXYXV0aG9yaXR5X2V4cGlyZXNfYXRfbXMYByABKAESIQoIcmVmdXNhbHMYCCADKAsyDy56a2wudjEuUmVmdXNhbBIgCgRsYWdzGAkgAygLMhIuemtsLnYxLkxhc3RpbmdMYWcSEwoLZnJlZV9pbm9kZXMYCiABKAESDgoGaW5vZGVzGAsgASgBEicKC2xvb3Bfc3RhbGxzGAwgASgLMhIuemtsLnYxLkxvb3BTdGFsbHMSNwoTcmVmdXNlZF9jcmVkZW50aWFscxgNIAEoCzIaLnprbC52MS5SZWZ1c2VkQ3JlZGVudGlhbHMSIwoJd2F0Y2hfbGFnGA4gASgLMhAuemtsLnYxLldhdGNoTGFnIlMKCFdhdGNoTGFnEg4KBmFnZV9tcxgBIAEoARIRCglsYXN0ZWRfbXMYAiABKAESDQoFb3duZXIYAyABKAkSFQoNb3duZXJfd2F0Y2hlcxgEIAEoASI0CgpMb29wU3RhbGxzEhIKCmJsb2NrZWRfbXMYASABKAESEgoKbG9uZ2VzdF9tcxgCIAEoASJOChJSZWZ1c2VkQ3JlZGVudGlhbHMSDQoFY291bnQYASABKAESFAoMbGFzdF9hZGRyZXNzGAIgASgJEhMKC2xhc3RfYWdvX21zGAMgASgBIjgKB1JlZnVzYWwSDQoFb3duZXIYASABKAkSDQoFbGltaXQYAiABKAkSDwoHbGFyZ2VzdBgDIAEoCSIyCgpMYXN0aW5nTGFnEhEKCXNlcnZlcl9pZBgBIAEoDRIRCglsYWdfYnl0ZXMYAiABKAEiegoKUm9sZUNoYW5nZRINCgVhdF9tcxgBIAEoARIaCgRyb2xlGAIgASgOMgwuemtsLnYxLlJvbGUSDwoHc2VydmluZxgDIAEoCBINCgVlcG9jaBgEIAEoDRIRCglsZWFkZXJfaWQYBSABKA0SDgoGcmVhc29uGAYgASgJIkEKC1dyaXRlU2Vjb25kEhMKC3NlY29uZHNfYWdvGAEgASgNEg4KBndyaXRlcxgCIAEoDRINCgVlcG9jaBgDIAEoDSJlChNMaXN0U2Vzc2lvbnNSZXF1ZXN0EhEKCXBhZ2Vfc2l6ZRgBIAEoDRIOCgZjdXJzb3IYAiABKA0SEwoLc2Vzc2lvbl9pZHMYAyADKAQSFgoOZXBoZW1lcmFsc19tYXgYBCABKA0iiQEKFExpc3RTZXNzaW9uc1Jlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIlCghzZXNzaW9ucxgCIAMoCzITLnprbC52MS5TZXNzaW9uSW5mbxITCgtuZXh0X2N1cnNvchgDIAEoDRINCgV0b3RhbBgEIAEoDSLZAQoLU2Vzc2lvbkluZm8SEgoKc2Vzc2lvbl9pZBgBIAEoBBISCgp0aW1lb3V0X21zGAIgASgNEhcKD2VwaGVtZXJhbF9jb3VudBgDIAEoDRISCgplcGhlbWVyYWxzGAQgAygJEiUKBmNsaWVudBgFIAEoCzIVLnprbC52MS5TZXNzaW9uQ2xpZW50EhoKDWV4cGlyZXNfaW5fbXMYBiABKA1IAIgBARIOCgZlbmRpbmcYByABKAgSEAoIaXNfbGVhc2UYCCABKAhCEAoOX2V4cGlyZXNfaW5fbXMiigEKDVNlc3Npb25DbGllbnQSDAoEbmFtZRgBIAEoCRIOCgZjYWxsZXIYAiABKAkSDwoHYWRkcmVzcxgDIAEoCRIQCghwcm90b2NvbBgEIAEoCRIRCglzZXJ2ZXJfaWQYBSABKA0SEQoJY29ubmVjdGVkGAYgASgIEhIKCmF0dGFjaG1lbnQYByABKAQiFAoSTGlzdENsaWVudHNSZXF1ZXN0ImUKE0xpc3RDbGllbnRzUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEiYKB3NlcnZlcnMYAiADKAsyFS56a2wudjEuU2VydmVyQ2xpZW50cyJtCg1TZXJ2ZXJDbGllbnRzEhEKCXNlcnZlcl9pZBgBIAEoDRIjCgVzdGF0ZRgCIAEoDjIULnprbC52MS5DbGllbnRzU3RhdGUSJAoHY2xpZW50cxgDIAMoCzITLnprbC52MS5DbGllbnRVc2FnZSKHAgoLQ2xpZW50VXNhZ2USDgoGY2FsbGVyGAEgASgJEg8KB2FkZHJlc3MYAiABKAkSEwoLY29ubmVjdGlvbnMYAyABKA0SEAoIc2Vzc2lvbnMYBCABKA0SDwoHd2F0Y2hlcxgFIAEoDRIUCgxtZW1vcnlfYnl0ZXMYBiABKAESGwoTcmVxdWVzdHNfcGVyX3NlY29uZBgHIAEoARIbChNmYWlsdXJlc19wZXJfc2Vjb25kGAggASgBEhAKCHJlcXVlc3RzGAkgASgBEhAKCGZhaWx1cmVzGAogASgBEhAKCHJlZnVzYWxzGAsgASgBEhkKEWF0dGFjaGVkX3Nlc3Npb25zGAwgASgNIn0KEExpc3RMb2Nrc1JlcXVlc3QSDAoEcGF0aBgBIAEoCRIRCglwYWdlX3NpemUYAiABKA0SDgoGY3Vyc29yGAMgASgJEhEKCWNvbnRlbmRlZBgEIAEoCBIQCghjb250YWlucxgFIAEoCRITCgtlbnRyaWVzX21heBgGIAEoDSKYAQoRTGlzdExvY2tzUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEh8KBWxvY2tzGAIgAygLMhAuemtsLnYxLkxvY2tJbmZvEhMKC25leHRfY3Vyc29yGAMgASgJEiUKCHNlc3Npb25zGAQgAygLMhMuemtsLnYxLlNlc3Npb25JbmZvIrwBCghMb2NrSW5mbxIMCgRwYXRoGAEgASgJEiIKB2hvbGRlcnMYAiADKAsyES56a2wudjEuTG9ja0VudHJ5EiIKB3dhaXRlcnMYAyADKAsyES56a2wudjEuTG9ja0VudHJ5EhQKDGhvbGRlcl9jb3VudBgEIAEoDRIUCgx3YWl0ZXJfY291bnQYBSABKA0SEwoLaXNfZWxlY3Rpb24YBiABKAgSGQoRY29uZmxpY3Rpbmdfa2luZHMYByADKAkiwQEKCUxvY2tFbnRyeRIMCgRwYXRoGAEgASgJEh4KBG1vZGUYAiABKA4yEC56a2wudjEuTG9ja01vZGUSEgoKc2Vzc2lvbl9pZBgDIAEoBBINCgVjenhpZBgEIAEoBBIVCg1jcmVhdGVkX2F0X21zGAUgASgBEhEKBGRhdGEYBiABKAxIAIgBARIXCg9sb25nX2RhdGFfYnl0ZXMYByABKA0SFwoPbG9uZ19kYXRhX3N0YXJ0GAggASgMQgcKBV9kYXRhIlIKD0xpc3RKb2JzUmVxdWVzdBIMCgRwYXRoGAEgASgJEiEKBHJlYWQYAiABKAsyEy56a2wudjEuUmVhZE9wdGlvbnMSDgoGY3Vyc29yGAMgASgJInIKEExpc3RKb2JzUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEg0KBXBhdGhzGAIgAygJEhMKC25leHRfY3Vyc29yGAMgASgJEhIKCmlzX3BhcnRpYWwYBCABKAgiMQoQQ2hlY2tEYXRhUmVxdWVzdBIMCgRwYXRoGAEgASgJEg8KB3dhaXRfbXMYAiABKA0i/QIKEUNoZWNrRGF0YVJlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIUCgxqb2JzX2NoZWNrZWQYAiABKAgSGAoQZmFpbGVkX2pvYl9jb3VudBgDIAEoDRIbChN1bmhlYWx0aHlfam9iX2NvdW50GAQgASgNEicKC2ZhaWxlZF9qb2JzGAUgAygLMhIuemtsLnYxLkpvYlByb2JsZW0SKgoOdW5oZWFsdGh5X2pvYnMYBiADKAsyEi56a2wudjEuSm9iUHJvYmxlbRIVCg1sb2Nrc19jaGVja2VkGAcgASgIEiMKCWRlYWRsb2NrcxgIIAMoCzIQLnprbC52MS5EZWFkbG9jaxImCgtmdWxsX3F1b3RhcxgJIAMoCzIRLnprbC52MS5GdWxsUXVvdGESEgoKaXNfcGFydGlhbBgKIAEoCBImCgxsb25nZXN0X3dhaXQYCyABKAsyEC56a2wudjEuTG9ja1dhaXQiQQoITG9ja1dhaXQSDAoEcGF0aBgBIAEoCRIRCgl3YWl0ZWRfbXMYAiABKAESFAoMd2FpdGVyX2NvdW50GAMgASgNIisKCkpvYlByb2JsZW0SDAoEcGF0aBgBIAEoCRIPCgdtZXNzYWdlGAIgASgJIi0KCERlYWRsb2NrEg0KBXBhdGhzGAEgAygJEhIKCnNlc3Npb25faWQYAiABKAQi2QEKCUZ1bGxRdW90YRIMCgRwYXRoGAEgASgJEhAKCGlzX2J5dGVzGAIgASgIEgwKBHVzZWQYAyABKAESFwoKY291bnRfc29mdBgEIAEoAUgAiAEBEhcKCmNvdW50X2hhcmQYBSABKAFIAYgBARIXCgpieXRlc19zb2Z0GAYgASgBSAKIAQESFwoKYnl0ZXNfaGFyZBgHIAEoAUgDiAEBQg0KC19jb3VudF9zb2Z0Qg0KC19jb3VudF9oYXJkQg0KC19ieXRlc19zb2Z0Qg0KC19ieXRlc19oYXJkIiQKFERlc2NyaWJlWm5vZGVSZXF1ZXN0EgwKBHBhdGgYASABKAkifAoVRGVzY3JpYmVabm9kZVJlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIRCgljb250YWluZXIYAiABKAgSDgoGdHRsX21zGAMgASgEEhgKEGNoYW5nZXNfc2luY2VfbXMYBCABKAEiTAoVTGlzdEF0dHJpYnV0ZXNSZXF1ZXN0EgwKBHBhdGgYASABKAkSDgoGY3Vyc29yGAIgASgJEhUKDWF0X2xlYXN0X3p4aWQYAyABKAQilQEKFkxpc3RBdHRyaWJ1dGVzUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEicKBnpub2RlcxgCIAMoCzIXLnprbC52MS5abm9kZUF0dHJpYnV0ZXMSEwoLbmV4dF9jdXJzb3IYAyABKAkSFQoNZmVhdHVyZV9sZXZlbBgEIAEoDSJ1Cg9abm9kZUF0dHJpYnV0ZXMSDAoEcGF0aBgBIAEoCRINCgVjenhpZBgCIAEoBBIRCgljb250YWluZXIYAyABKAgSDgoGdHRsX21zGAQgASgEEhEKCWhhc19xdW90YRgFIAEoCBIPCgdoYXNfYWNsGAYgASgIIl8KEkxpc3RDaGFuZ2VzUmVxdWVzdBIMCgRwYXRoGAEgASgJEg4KBmN1cnNvchgCIAEoCRIVCg1hdF9sZWFzdF96eGlkGAMgASgEEhQKDHdpdGhfYXJjaGl2ZRgEIAEoCCKGAgoTTGlzdENoYW5nZXNSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISIwoHY2hhbmdlcxgCIAMoCzISLnprbC52MS5QYXN0Q2hhbmdlEhMKC25leHRfY3Vyc29yGAMgASgJEh0KFXJlbWVtYmVyZWRfYWZ0ZXJfenhpZBgEIAEoBBIYChBjaGFuZ2VzX3NpbmNlX21zGAUgASgBEh0KFWFyY2hpdmVkX3Rocm91Z2hfenhpZBgGIAEoBBIcChRwYXJ0aWFsX3Rocm91Z2hfenhpZBgHIAEoBBIXCg9lcG9jaF9lbmRfenhpZHMYCCADKAQi1QEKClBhc3RDaGFuZ2USIAoEdHlwZRgBIAEoDjISLnprbC52MS5DaGFuZ2VUeXBlEgwKBHBhdGgYAiABKAkSDAoEenhpZBgDIAEoBBIPCgd0aW1lX21zGAQgASgBEg4KBmNhbGxlchgFIAEoCRITCgtkYXRhX2xlbmd0aBgGIAEoDRIlCgdkZWxldGVkGAcgASgLMhQuemtsLnYxLkRlbGV0ZWRabm9kZRIaCg1wcmV2aW91c19kYXRhGAggASgMSACIAQFCEAoOX3ByZXZpb3VzX2RhdGEikQEKDERlbGV0ZWRabm9kZRIQCghzZXF1ZW5jZRgBIAEoDRIRCgljb250YWluZXIYAiABKAgSDgoGdHRsX21zGAMgASgEEhEKCWhhc19xdW90YRgEIAEoCBIPCgdoYXNfYWNsGAUgASgIEg8KB2V4cGlyZWQYBiABKAgSFwoPYWZ0ZXJfZXBoZW1lcmFsGAcgASgIIjgKEUVuZFNlc3Npb25SZXF1ZXN0EhIKCnNlc3Npb25faWQYASABKAQSDwoHaGlzdG9yeRgCIAEoDCJqChJFbmRTZXNzaW9uUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEhoKDWV4cGlyZXNfaW5fbXMYAiABKA1IAIgBAUIQCg5fZXhwaXJlc19pbl9tcyqmAQoMQ2xpZW50c1N0YXRlEh0KGUNMSUVOVFNfU1RBVEVfVU5TUEVDSUZJRUQQABIaChZDTElFTlRTX1NUQVRFX0NPTVBMRVRFEAESGQoVQ0xJRU5UU19TVEFURV9QQVJUSUFMEAISHQoZQ0xJRU5UU19TVEFURV9OT19SRVNQT05TRRADEiEKHUNMSUVOVFNfU1RBVEVfRUFSTElFUl9SRUxFQVNFEAQqfQoITG9ja01vZGUSGQoVTE9DS19NT0RFX1VOU1BFQ0lGSUVEEAASFwoTTE9DS19NT0RFX0VYQ0xVU0lWRRABEhIKDkxPQ0tfTU9ERV9SRUFEEAISEwoPTE9DS19NT0RFX1dSSVRFEAMSFAoQTE9DS19NT0RFX1BFUk1JVBAEMoMGCg5JbnNwZWN0U2VydmljZRJCCghPdmVydmlldxIXLnprbC52MS5PdmVydmlld1JlcXVlc3QaGC56a2wudjEuT3ZlcnZpZXdSZXNwb25zZSIDkAIBEk4KDExpc3RTZXNzaW9ucxIbLnprbC52MS5MaXN0U2Vzc2lvbnNSZXF1ZXN0GhwuemtsLnYxLkxpc3RTZXNzaW9uc1Jlc3BvbnNlIgOQAgESSwoLTGlzdENsaWVudHMSGi56a2wudjEuTGlzdENsaWVudHNSZXF1ZXN0GhsuemtsLnYxLkxpc3RDbGllbnRzUmVzcG9uc2UiA5ACARJFCglMaXN0TG9ja3MSGC56a2wudjEuTGlzdExvY2tzUmVxdWVzdBoZLnprbC52MS5MaXN0TG9ja3NSZXNwb25zZSIDkAIBEkIKCExpc3RKb2JzEhcuemtsLnYxLkxpc3RKb2JzUmVxdWVzdBoYLnprbC52MS5MaXN0Sm9ic1Jlc3BvbnNlIgOQAgESRQoJQ2hlY2tEYXRhEhguemtsLnYxLkNoZWNrRGF0YVJlcXVlc3QaGS56a2wudjEuQ2hlY2tEYXRhUmVzcG9uc2UiA5ACARJRCg1EZXNjcmliZVpub2RlEhwuemtsLnYxLkRlc2NyaWJlWm5vZGVSZXF1ZXN0Gh0uemtsLnYxLkRlc2NyaWJlWm5vZGVSZXNwb25zZSIDkAIBElQKDkxpc3RBdHRyaWJ1dGVzEh0uemtsLnYxLkxpc3RBdHRyaWJ1dGVzUmVxdWVzdBoeLnprbC52MS5MaXN0QXR0cmlidXRlc1Jlc3BvbnNlIgOQAgESSwoLTGlzdENoYW5nZXMSGi56a2wudjEuTGlzdENoYW5nZXNSZXF1ZXN0GhsuemtsLnYxLkxpc3RDaGFuZ2VzUmVzcG9uc2UiA5ACARJICgpFbmRTZXNzaW9uEhkuemtsLnYxLkVuZFNlc3Npb25SZXF1ZXN0GhouemtsLnYxLkVuZFNlc3Npb25SZXNwb25zZSIDkAICQg5aDHprbC92MTt6a2x2MWIGcHJvdG8z", [file_zkl_v1_cluster, file_zkl_v1_common, file_zkl_v1_watch]);
 
 /**
  * @generated from message zkl.v1.OverviewRequest
@@ -303,6 +303,13 @@ export type Diagnostics = Message<"zkl.v1.Diagnostics"> & {
    * @generated from field: zkl.v1.RefusedCredentials refused_credentials = 13;
    */
   refusedCredentials?: RefusedCredentials | undefined;
+
+  /**
+   * Present while watch events have been at least 1 s late for 10 s. Absent up to release 0.12.
+   *
+   * @generated from field: zkl.v1.WatchLag watch_lag = 14;
+   */
+  watchLag?: WatchLag | undefined;
 };
 
 /**
@@ -311,6 +318,46 @@ export type Diagnostics = Message<"zkl.v1.Diagnostics"> & {
  */
 export const DiagnosticsSchema: GenMessage<Diagnostics> = /*@__PURE__*/
   messageDesc(file_zkl_v1_inspect, 4);
+
+/**
+ * WatchLag describes watch events that wait for the server to send them.
+ *
+ * @generated from message zkl.v1.WatchLag
+ */
+export type WatchLag = Message<"zkl.v1.WatchLag"> & {
+  /**
+   * As the metric zkl_watch_lag_seconds.
+   *
+   * @generated from field: double age_ms = 1;
+   */
+  ageMs: number;
+
+  /**
+   * For how long events have been late.
+   *
+   * @generated from field: double lasted_ms = 2;
+   */
+  lastedMs: number;
+
+  /**
+   * The caller or IP address with the most watches on this server, as in Refusal, and their number.
+   *
+   * @generated from field: string owner = 3;
+   */
+  owner: string;
+
+  /**
+   * @generated from field: double owner_watches = 4;
+   */
+  ownerWatches: number;
+};
+
+/**
+ * Describes the message zkl.v1.WatchLag.
+ * Use `create(WatchLagSchema)` to create a new message.
+ */
+export const WatchLagSchema: GenMessage<WatchLag> = /*@__PURE__*/
+  messageDesc(file_zkl_v1_inspect, 5);
 
 /**
  * LoopStalls describes the delays of the event loop above 100 ms in the last 30 s.
@@ -336,7 +383,7 @@ export type LoopStalls = Message<"zkl.v1.LoopStalls"> & {
  * Use `create(LoopStallsSchema)` to create a new message.
  */
 export const LoopStallsSchema: GenMessage<LoopStalls> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 5);
+  messageDesc(file_zkl_v1_inspect, 6);
 
 /**
  * RefusedCredentials counts the calls and connections of the last 10 minutes whose bearer token or
@@ -368,7 +415,7 @@ export type RefusedCredentials = Message<"zkl.v1.RefusedCredentials"> & {
  * Use `create(RefusedCredentialsSchema)` to create a new message.
  */
 export const RefusedCredentialsSchema: GenMessage<RefusedCredentials> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 6);
+  messageDesc(file_zkl_v1_inspect, 7);
 
 /**
  * @generated from message zkl.v1.Refusal
@@ -399,7 +446,7 @@ export type Refusal = Message<"zkl.v1.Refusal"> & {
  * Use `create(RefusalSchema)` to create a new message.
  */
 export const RefusalSchema: GenMessage<Refusal> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 7);
+  messageDesc(file_zkl_v1_inspect, 8);
 
 /**
  * @generated from message zkl.v1.LastingLag
@@ -421,7 +468,7 @@ export type LastingLag = Message<"zkl.v1.LastingLag"> & {
  * Use `create(LastingLagSchema)` to create a new message.
  */
 export const LastingLagSchema: GenMessage<LastingLag> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 8);
+  messageDesc(file_zkl_v1_inspect, 9);
 
 /**
  * @generated from message zkl.v1.RoleChange
@@ -467,7 +514,7 @@ export type RoleChange = Message<"zkl.v1.RoleChange"> & {
  * Use `create(RoleChangeSchema)` to create a new message.
  */
 export const RoleChangeSchema: GenMessage<RoleChange> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 9);
+  messageDesc(file_zkl_v1_inspect, 10);
 
 /**
  * @generated from message zkl.v1.WriteSecond
@@ -496,7 +543,7 @@ export type WriteSecond = Message<"zkl.v1.WriteSecond"> & {
  * Use `create(WriteSecondSchema)` to create a new message.
  */
 export const WriteSecondSchema: GenMessage<WriteSecond> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 10);
+  messageDesc(file_zkl_v1_inspect, 11);
 
 /**
  * @generated from message zkl.v1.ListSessionsRequest
@@ -536,7 +583,7 @@ export type ListSessionsRequest = Message<"zkl.v1.ListSessionsRequest"> & {
  * Use `create(ListSessionsRequestSchema)` to create a new message.
  */
 export const ListSessionsRequestSchema: GenMessage<ListSessionsRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 11);
+  messageDesc(file_zkl_v1_inspect, 12);
 
 /**
  * @generated from message zkl.v1.ListSessionsResponse
@@ -574,7 +621,7 @@ export type ListSessionsResponse = Message<"zkl.v1.ListSessionsResponse"> & {
  * Use `create(ListSessionsResponseSchema)` to create a new message.
  */
 export const ListSessionsResponseSchema: GenMessage<ListSessionsResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 12);
+  messageDesc(file_zkl_v1_inspect, 13);
 
 /**
  * @generated from message zkl.v1.SessionInfo
@@ -638,7 +685,7 @@ export type SessionInfo = Message<"zkl.v1.SessionInfo"> & {
  * Use `create(SessionInfoSchema)` to create a new message.
  */
 export const SessionInfoSchema: GenMessage<SessionInfo> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 13);
+  messageDesc(file_zkl_v1_inspect, 14);
 
 /**
  * SessionClient describes the client that attached a session last.
@@ -699,7 +746,7 @@ export type SessionClient = Message<"zkl.v1.SessionClient"> & {
  * Use `create(SessionClientSchema)` to create a new message.
  */
 export const SessionClientSchema: GenMessage<SessionClient> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 14);
+  messageDesc(file_zkl_v1_inspect, 15);
 
 /**
  * @generated from message zkl.v1.ListClientsRequest
@@ -712,7 +759,7 @@ export type ListClientsRequest = Message<"zkl.v1.ListClientsRequest"> & {
  * Use `create(ListClientsRequestSchema)` to create a new message.
  */
 export const ListClientsRequestSchema: GenMessage<ListClientsRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 15);
+  messageDesc(file_zkl_v1_inspect, 16);
 
 /**
  * @generated from message zkl.v1.ListClientsResponse
@@ -736,7 +783,7 @@ export type ListClientsResponse = Message<"zkl.v1.ListClientsResponse"> & {
  * Use `create(ListClientsResponseSchema)` to create a new message.
  */
 export const ListClientsResponseSchema: GenMessage<ListClientsResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 16);
+  messageDesc(file_zkl_v1_inspect, 17);
 
 /**
  * @generated from message zkl.v1.ServerClients
@@ -765,7 +812,7 @@ export type ServerClients = Message<"zkl.v1.ServerClients"> & {
  * Use `create(ServerClientsSchema)` to create a new message.
  */
 export const ServerClientsSchema: GenMessage<ServerClients> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 17);
+  messageDesc(file_zkl_v1_inspect, 18);
 
 /**
  * ClientUsage is what one owner holds and sends on one server, by any protocol. An owner is a
@@ -856,7 +903,7 @@ export type ClientUsage = Message<"zkl.v1.ClientUsage"> & {
  * Use `create(ClientUsageSchema)` to create a new message.
  */
 export const ClientUsageSchema: GenMessage<ClientUsage> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 18);
+  messageDesc(file_zkl_v1_inspect, 19);
 
 /**
  * @generated from message zkl.v1.ListLocksRequest
@@ -911,7 +958,7 @@ export type ListLocksRequest = Message<"zkl.v1.ListLocksRequest"> & {
  * Use `create(ListLocksRequestSchema)` to create a new message.
  */
 export const ListLocksRequestSchema: GenMessage<ListLocksRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 19);
+  messageDesc(file_zkl_v1_inspect, 20);
 
 /**
  * @generated from message zkl.v1.ListLocksResponse
@@ -949,7 +996,7 @@ export type ListLocksResponse = Message<"zkl.v1.ListLocksResponse"> & {
  * Use `create(ListLocksResponseSchema)` to create a new message.
  */
 export const ListLocksResponseSchema: GenMessage<ListLocksResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 20);
+  messageDesc(file_zkl_v1_inspect, 21);
 
 /**
  * LockInfo describes a lock, a read-write lock, a semaphore or a leader election. The server
@@ -1007,7 +1054,7 @@ export type LockInfo = Message<"zkl.v1.LockInfo"> & {
  * Use `create(LockInfoSchema)` to create a new message.
  */
 export const LockInfoSchema: GenMessage<LockInfo> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 21);
+  messageDesc(file_zkl_v1_inspect, 22);
 
 /**
  * LockEntry is the ephemeral znode of one holder or waiter.
@@ -1073,7 +1120,7 @@ export type LockEntry = Message<"zkl.v1.LockEntry"> & {
  * Use `create(LockEntrySchema)` to create a new message.
  */
 export const LockEntrySchema: GenMessage<LockEntry> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 22);
+  messageDesc(file_zkl_v1_inspect, 23);
 
 /**
  * @generated from message zkl.v1.ListJobsRequest
@@ -1104,7 +1151,7 @@ export type ListJobsRequest = Message<"zkl.v1.ListJobsRequest"> & {
  * Use `create(ListJobsRequestSchema)` to create a new message.
  */
 export const ListJobsRequestSchema: GenMessage<ListJobsRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 23);
+  messageDesc(file_zkl_v1_inspect, 24);
 
 /**
  * @generated from message zkl.v1.ListJobsResponse
@@ -1142,7 +1189,7 @@ export type ListJobsResponse = Message<"zkl.v1.ListJobsResponse"> & {
  * Use `create(ListJobsResponseSchema)` to create a new message.
  */
 export const ListJobsResponseSchema: GenMessage<ListJobsResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 24);
+  messageDesc(file_zkl_v1_inspect, 25);
 
 /**
  * @generated from message zkl.v1.CheckDataRequest
@@ -1168,7 +1215,7 @@ export type CheckDataRequest = Message<"zkl.v1.CheckDataRequest"> & {
  * Use `create(CheckDataRequestSchema)` to create a new message.
  */
 export const CheckDataRequestSchema: GenMessage<CheckDataRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 25);
+  messageDesc(file_zkl_v1_inspect, 26);
 
 /**
  * Each list has up to 5 entries, and only paths that the caller may read.
@@ -1248,7 +1295,7 @@ export type CheckDataResponse = Message<"zkl.v1.CheckDataResponse"> & {
  * Use `create(CheckDataResponseSchema)` to create a new message.
  */
 export const CheckDataResponseSchema: GenMessage<CheckDataResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 26);
+  messageDesc(file_zkl_v1_inspect, 27);
 
 /**
  * @generated from message zkl.v1.LockWait
@@ -1277,7 +1324,7 @@ export type LockWait = Message<"zkl.v1.LockWait"> & {
  * Use `create(LockWaitSchema)` to create a new message.
  */
 export const LockWaitSchema: GenMessage<LockWait> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 27);
+  messageDesc(file_zkl_v1_inspect, 28);
 
 /**
  * @generated from message zkl.v1.JobProblem
@@ -1301,7 +1348,7 @@ export type JobProblem = Message<"zkl.v1.JobProblem"> & {
  * Use `create(JobProblemSchema)` to create a new message.
  */
 export const JobProblemSchema: GenMessage<JobProblem> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 28);
+  messageDesc(file_zkl_v1_inspect, 29);
 
 /**
  * Deadlock is a group of locks whose holders have waited for each other for at least 10 s.
@@ -1329,7 +1376,7 @@ export type Deadlock = Message<"zkl.v1.Deadlock"> & {
  * Use `create(DeadlockSchema)` to create a new message.
  */
 export const DeadlockSchema: GenMessage<Deadlock> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 29);
+  messageDesc(file_zkl_v1_inspect, 30);
 
 /**
  * FullQuota is a subtree that has all the znodes, or over 90 % of the bytes, of a hard limit.
@@ -1384,7 +1431,7 @@ export type FullQuota = Message<"zkl.v1.FullQuota"> & {
  * Use `create(FullQuotaSchema)` to create a new message.
  */
 export const FullQuotaSchema: GenMessage<FullQuota> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 30);
+  messageDesc(file_zkl_v1_inspect, 31);
 
 /**
  * @generated from message zkl.v1.DescribeZnodeRequest
@@ -1401,7 +1448,7 @@ export type DescribeZnodeRequest = Message<"zkl.v1.DescribeZnodeRequest"> & {
  * Use `create(DescribeZnodeRequestSchema)` to create a new message.
  */
 export const DescribeZnodeRequestSchema: GenMessage<DescribeZnodeRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 31);
+  messageDesc(file_zkl_v1_inspect, 32);
 
 /**
  * @generated from message zkl.v1.DescribeZnodeResponse
@@ -1437,7 +1484,7 @@ export type DescribeZnodeResponse = Message<"zkl.v1.DescribeZnodeResponse"> & {
  * Use `create(DescribeZnodeResponseSchema)` to create a new message.
  */
 export const DescribeZnodeResponseSchema: GenMessage<DescribeZnodeResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 32);
+  messageDesc(file_zkl_v1_inspect, 33);
 
 /**
  * @generated from message zkl.v1.ListAttributesRequest
@@ -1470,7 +1517,7 @@ export type ListAttributesRequest = Message<"zkl.v1.ListAttributesRequest"> & {
  * Use `create(ListAttributesRequestSchema)` to create a new message.
  */
 export const ListAttributesRequestSchema: GenMessage<ListAttributesRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 33);
+  messageDesc(file_zkl_v1_inspect, 34);
 
 /**
  * @generated from message zkl.v1.ListAttributesResponse
@@ -1509,7 +1556,7 @@ export type ListAttributesResponse = Message<"zkl.v1.ListAttributesResponse"> & 
  * Use `create(ListAttributesResponseSchema)` to create a new message.
  */
 export const ListAttributesResponseSchema: GenMessage<ListAttributesResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 34);
+  messageDesc(file_zkl_v1_inspect, 35);
 
 /**
  * ZnodeAttributes holds what the stat of a znode does not show.
@@ -1559,7 +1606,7 @@ export type ZnodeAttributes = Message<"zkl.v1.ZnodeAttributes"> & {
  * Use `create(ZnodeAttributesSchema)` to create a new message.
  */
 export const ZnodeAttributesSchema: GenMessage<ZnodeAttributes> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 35);
+  messageDesc(file_zkl_v1_inspect, 36);
 
 /**
  * @generated from message zkl.v1.ListChangesRequest
@@ -1601,7 +1648,7 @@ export type ListChangesRequest = Message<"zkl.v1.ListChangesRequest"> & {
  * Use `create(ListChangesRequestSchema)` to create a new message.
  */
 export const ListChangesRequestSchema: GenMessage<ListChangesRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 36);
+  messageDesc(file_zkl_v1_inspect, 37);
 
 /**
  * @generated from message zkl.v1.ListChangesResponse
@@ -1669,7 +1716,7 @@ export type ListChangesResponse = Message<"zkl.v1.ListChangesResponse"> & {
  * Use `create(ListChangesResponseSchema)` to create a new message.
  */
 export const ListChangesResponseSchema: GenMessage<ListChangesResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 37);
+  messageDesc(file_zkl_v1_inspect, 38);
 
 /**
  * PastChange is one change of one znode.
@@ -1733,7 +1780,7 @@ export type PastChange = Message<"zkl.v1.PastChange"> & {
  * Use `create(PastChangeSchema)` to create a new message.
  */
 export const PastChangeSchema: GenMessage<PastChange> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 38);
+  messageDesc(file_zkl_v1_inspect, 39);
 
 /**
  * DeletedZnode is a znode as it was when it was deleted.
@@ -1791,7 +1838,7 @@ export type DeletedZnode = Message<"zkl.v1.DeletedZnode"> & {
  * Use `create(DeletedZnodeSchema)` to create a new message.
  */
 export const DeletedZnodeSchema: GenMessage<DeletedZnode> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 39);
+  messageDesc(file_zkl_v1_inspect, 40);
 
 /**
  * @generated from message zkl.v1.EndSessionRequest
@@ -1817,7 +1864,7 @@ export type EndSessionRequest = Message<"zkl.v1.EndSessionRequest"> & {
  * Use `create(EndSessionRequestSchema)` to create a new message.
  */
 export const EndSessionRequestSchema: GenMessage<EndSessionRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 40);
+  messageDesc(file_zkl_v1_inspect, 41);
 
 /**
  * @generated from message zkl.v1.EndSessionResponse
@@ -1842,7 +1889,7 @@ export type EndSessionResponse = Message<"zkl.v1.EndSessionResponse"> & {
  * Use `create(EndSessionResponseSchema)` to create a new message.
  */
 export const EndSessionResponseSchema: GenMessage<EndSessionResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 41);
+  messageDesc(file_zkl_v1_inspect, 42);
 
 /**
  * @generated from enum zkl.v1.ClientsState
