@@ -45,6 +45,8 @@ export interface Delivery {
   wait(task: () => void): void;
   /** Counts new events, once for all connections that share them. */
   onEncoded(bytes: number): void;
+  /** Reports how many watches a change matches, so that its writer can be slowed down. */
+  onMatched?(zxidCounter: number, bytes: number, watches: number): void;
   /** Charges a socket write to the current turn. */
   onSent(bytes: number): void;
 }

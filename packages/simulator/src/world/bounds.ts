@@ -100,5 +100,7 @@ function drawDelivery(seed: number): ServerBounds['delivery'] {
     backlogBytesMax: random.pick([50, 1 << 26, 1 << 26]),
     waitingBytesMax: random.pick([1, 300, 1 << 21]),
     overtakingBytes: random.pick([0, 10_000, 1 << 20]),
+    referencesMax: random.pick([1, 6, 1_000_000]),
+    freeBytes: random.pick([0, 0, 200, 1 << 13]),
   };
 }

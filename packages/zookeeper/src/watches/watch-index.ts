@@ -52,6 +52,13 @@ class PathWatchers extends Set<Watcher> {
     );
   }
 
+  lasting(kinds: number): number {
+    return (
+      ((kinds & WATCH.persistent) === 0 ? 0 : this.#persistent) +
+      ((kinds & WATCH.recursive) === 0 ? 0 : this.#recursive)
+    );
+  }
+
   count(kinds: number, change: 1 | -1): void {
     if ((kinds & WATCH.child) !== 0) this.#child += change;
     if ((kinds & WATCH.data) !== 0) this.#data += change;
@@ -133,6 +140,13 @@ export class WatchIndex {
   kindsAt(path: string): number {
     const all = this.#byPath.get(path);
     return all instanceof PathWatchers ? all.kinds : (all?.watchedPaths.get(path) ?? 0);
+  }
+
+  /** The number of persistent and recursive watches on a path, among these kinds that it has. */
+  lastingAt(path: string, kinds: number): number {
+    if ((kinds & (WATCH.persistent | WATCH.recursive)) === 0) return 0;
+    const all = this.#byPath.get(path);
+    return all instanceof PathWatchers ? all.lasting(kinds) : 1;
   }
 
   /** Whether several connections watch a path. */

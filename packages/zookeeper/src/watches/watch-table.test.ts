@@ -257,3 +257,17 @@ describe('the table', () => {
     expect([client.isClosed, reader.isClosed, writer.isClosed]).toEqual([true, true, false]);
   });
 });
+
+it('reports how many lasting watches each change matches, so that its writer can be slowed down', async () => {
+  const { host, writer, client } = await start();
+  const others = [(await host.connect()).client, (await host.connect()).client];
+  await client.call(r.addWatch('/', true));
+  for (const other of others) await other.call(r.addWatch('/a'));
+  await client.call(r.addWatch('/a', true));
+  await writer.call(r.exists('/a', true));
+  const watches: number[] = [];
+  host.delivery.onMatched = (_counter, _bytes, count) => watches.push(count);
+  await writer.call(r.setData('/a', '1'));
+  await writer.call(r.create('/a/b'));
+  expect(watches).toEqual([4, 2, 2]);
+});

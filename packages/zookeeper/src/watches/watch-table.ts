@@ -29,6 +29,8 @@ export class WatchTable {
   /** The work since the table last yielded. It spans batches, since a turn applies many blocks. */
   #spentWatches = 0;
   #isStepDue = false;
+  /** The watches that the current event matches. One-shot ones cannot cause a growing backlog. */
+  #lastingWatches = 0;
 
   /** @param onGap - Called if changes were dropped from the history before they were read. */
   constructor(host: WatchHost, limits: FrontEndLimits, onGap: () => void) {
@@ -90,17 +92,22 @@ export class WatchTable {
   /** Adds an event of the current change to the next batch, if a watch matches it. */
   #notify(type: number, path: string, oneShotKinds: number): void {
     const isOfParent = type === EVENT.childrenChanged;
+    this.#lastingWatches = 0;
     let isMatched = this.#match(path, oneShotKinds | WATCH.persistent | (isOfParent ? 0 : WATCH.recursive));
     for (let top = path; !isOfParent && this.index.recursiveCount > 0 && top !== '/';) {
       top = parentOf(top);
       if (this.#match(top, WATCH.recursive)) isMatched = true;
     }
-    if (isMatched) this.#next!.log.add(type, path, isOfParent ? this.#view.parentAcl : this.#view.acl);
+    if (!isMatched) return;
+    const { log } = this.#next!;
+    log.add(type, path, isOfParent ? this.#view.parentAcl : this.#view.acl);
+    deliveryOf(this.#host).onMatched?.(this.#view.counter, log.bytesAt(log.length - 1), this.#lastingWatches);
   }
 
   #match(path: string, kinds: number): boolean {
     const watched = this.index.kindsAt(path) & kinds;
     if (watched === 0) return false;
+    this.#lastingWatches += this.index.lastingAt(path, watched);
     return (this.#next ??= new EventBatch(this.index, this.#host.runtime.nowMs())).match(path, watched);
   }
 

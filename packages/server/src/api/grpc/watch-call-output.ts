@@ -9,11 +9,14 @@ import type { EncodedBatch, EventBatch, EventRun } from '../../coordination/watc
 import { progressToProto, snapshotToProto } from '../../coordination/watch/watch-messages.js';
 import type { SnapshotPiece, Watcher, WatchSink } from '../../coordination/watch/watcher.js';
 import { toConnectError } from '../rpc/connect-error.js';
-import { eventsFrame, isLarge, sendBatch } from '../rpc/event-frames.js';
+import { eventsFrame, isLarge, sendBatch, sendFrames } from '../rpc/event-frames.js';
 import type { RpcStream } from '../rpc/rpc-stream.js';
 
 /** A message for each of these batches, or a large batch. All calls that send a run share them. */
 const PARTS = new WeakMap<readonly EncodedBatch[], readonly (Uint8Array | EncodedBatch)[]>();
+
+/** Adding a run to a write takes about as long as sending this many bytes. */
+const RUN_BYTES = 64;
 
 /** What a `WatchCallOutput` needs from its call. */
 export interface WatchCall {
@@ -28,17 +31,19 @@ export class WatchCallOutput implements WatchSink {
   readonly #delivery: DeliveryQueue;
   readonly #call: WatchCall;
   /** Empty unless the call is in the delivery queue. */
-  readonly #events = new EventBuffer();
+  readonly #events: EventBuffer;
 
   constructor(rpc: RpcStream, delivery: DeliveryQueue, call: WatchCall) {
     this.#rpc = rpc;
     this.#delivery = delivery;
     this.#call = call;
+    this.#events = new EventBuffer(delivery);
   }
 
   get writable(): boolean {
-    const { bytes } = this.#events;
-    return (bytes === 0 || this.#delivery.hasSpace(bytes)) && this.#rpc.writable;
+    const { bytes, references } = this.#events;
+    const hasSpace = bytes === 0 || (this.#delivery.hasSpace(bytes) && this.#delivery.acceptsReferences(references));
+    return hasSpace && this.#rpc.writable;
   }
 
   fits(batch: EventBatch): boolean {
@@ -92,14 +97,27 @@ export class WatchCallOutput implements WatchSink {
     if (this.#rpc.writable) this.#call.onWritable();
   };
 
+  /** Many small runs take one write, or a late call would cost as much per event as any other. */
   #flush(): void {
-    for (const { batches, bytes } of this.#events.take()) {
-      this.#delivery.onSent(bytes);
+    if (this.#events.bytes === 0) return;
+    const rpc = this.#rpc;
+    let frames: Uint8Array[] = [];
+    let costBytes = 0;
+    for (const { batches } of this.#events.take()) {
       for (const part of partsOf(batches)) {
-        if ('body' in part) sendBatch(this.#rpc, part, []);
-        else this.#rpc.send(part);
+        if ('body' in part) {
+          sendFrames(rpc, frames);
+          frames = [];
+          sendBatch(rpc, part, []);
+          costBytes += part.body.byteLength;
+        } else {
+          frames.push(part);
+          costBytes += (RUN_BYTES + part.byteLength) * (rpc.byteCost ?? 1);
+        }
       }
     }
+    sendFrames(rpc, frames);
+    this.#delivery.onSent(costBytes);
   }
 }
 

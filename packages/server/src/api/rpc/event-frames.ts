@@ -25,6 +25,9 @@ type Events = Pick<StepEvents, 'batches'> & { readonly ids: readonly number[] };
 /** The last frame that was built for a batch or an array of batches, as long as that exists. */
 const FRAMES = new WeakMap<object, { readonly ids: readonly number[]; readonly frame: Buffer }>();
 
+/** The frames that were last joined, by the first of them. */
+const JOINED = new WeakMap<Uint8Array, { readonly frames: readonly Uint8Array[]; readonly joined: Buffer }>();
+
 /**
  * Builds one message with these batches.
  *
@@ -80,6 +83,24 @@ export function sendBatch(rpc: RpcStream, batch: EncodedBatch, ids: readonly num
   else rpc.sendBatch(batch, ids);
 }
 
+/** Sends shared frames in order. Consecutive small ones take one write. */
+export function sendFrames(rpc: RpcStream, frames: readonly Uint8Array[]): void {
+  for (let from = 0, to = 0; from < frames.length; from = to) {
+    if (rpc.joinsFrames !== true) while (to < frames.length && frames[to]!.byteLength < SHARED_BYTES_MIN) to += 1;
+    to = Math.max(to, from + 1);
+    rpc.send(to === from + 1 ? frames[from]! : joinFrames(frames.slice(from, to)));
+  }
+}
+
+/** Calls that have waited for the same events get the same bytes. */
+function joinFrames(frames: readonly Uint8Array[]): Buffer {
+  const known = JOINED.get(frames[0]!);
+  if (known !== undefined && areSame(known.frames, frames)) return known.joined;
+  const joined = Buffer.concat(frames);
+  JOINED.set(frames[0]!, { frames, joined });
+  return joined;
+}
+
 /** Whether a batch is worth a message of its own. */
 export function isLarge({ body }: EncodedBatch): boolean {
   return body.byteLength >= SHARED_BYTES_MIN;
@@ -118,8 +139,8 @@ function idBytesOf(ids: readonly number[]): number {
   return bytes;
 }
 
-function areSame(some: readonly number[], others: readonly number[]): boolean {
-  return some.length === others.length && some.every((id, index) => id === others[index]);
+function areSame<Item>(some: readonly Item[], others: readonly Item[]): boolean {
+  return some.length === others.length && some.every((item, index) => item === others[index]);
 }
 
 function varintBytes(value: number): number {

@@ -26,6 +26,11 @@ export function jsonBytesMin({ body, count, flags }: EventBatch): number {
   return body.byteLength + count * (EVENT_EXTRA_BYTES + ((flags & FLAG_STAT) === 0 ? 0 : STAT_EXTRA_BYTES));
 }
 
+/** Whether `jsonFrames` has the result for these frames already. */
+export function isConverted(frames: Uint8Array): boolean {
+  return FRAMES.has(frames);
+}
+
 /** Converts one or more consecutive frames. */
 export function jsonFrames(schema: DescMessage, frames: Uint8Array): Buffer {
   let json = FRAMES.get(frames);

@@ -112,7 +112,7 @@ class PendingWrite {
     this.#inFlight = true;
     this.#dependencies.propose(this.#request.operation, (reply) => {
       this.#endAttempt(reply.kind === 'applied');
-      if (reply.kind === 'applied') this.#settle({ kind: 'result', result: reply.result });
+      if (reply.kind === 'applied') this.#respond(reply.result);
       else this.#onNoResult(reply);
     });
   }
@@ -142,9 +142,12 @@ class PendingWrite {
       );
     }
     this.#result = result;
-    this.#stopWaitingForApply = this.#dependencies.whenApplied(result.zxid, () =>
-      this.#settle({ kind: 'result', result }),
-    );
+    this.#stopWaitingForApply = this.#dependencies.whenApplied(result.zxid, () => this.#respond(result));
+  }
+
+  #respond(result: Result): void {
+    this.#result = result;
+    this.#dependencies.window.respond(this.#request.operation, result, () => this.#settle({ kind: 'result', result }));
   }
 
   #onNoResult(reply: { kind: 'refused'; reason: ProposalRefusal } | { kind: 'unknown' }): void {

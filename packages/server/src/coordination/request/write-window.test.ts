@@ -1,3 +1,4 @@
+import { encodeCommand, KIND_GUARDED } from '@zkl/wire';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { WriteSender, WriteWindow } from './write-window.js';
 
@@ -141,6 +142,48 @@ it('a small write waits behind the backlog of its own sender', () => {
   sender.submit({ operation: SMALL });
 
   expect(send).not.toHaveBeenCalled();
+});
+
+function windowWith(changesOf: (operation: Uint8Array, max: number) => number): WriteWindow {
+  return new WriteWindow(undefined, { changesOf, pace: (_operation, _result, done) => done() });
+}
+
+const DELETE = { kind: 'deleteRecursive', path: '/a', expectedVersion: -1 } as const;
+
+it.each([
+  encodeCommand(DELETE),
+  encodeCommand({ kind: 'transaction', compares: [], then: [DELETE], else: [] }),
+  Uint8Array.of(KIND_GUARDED),
+])('counts the changes of a write, and estimates only those that are next: %#', (operation) => {
+  const changesOf = vi.fn(() => 1_000);
+  const window = windowWith(changesOf);
+  const [cleanup, other] = [vi.fn(), vi.fn()];
+  const sender = new WriteSender(window, cleanup);
+  for (let count = 0; count < 150; count++) sender.submit({ operation });
+  new WriteSender(window, other).submit({ operation: SMALL });
+  expect([cleanup, other, changesOf].map(({ mock }) => mock.calls.length)).toEqual([13, 1, 14]);
+});
+
+it('releases what it has charged, although the estimate changes', () => {
+  let changes = Infinity;
+  const window = windowWith((_operation, max) => Math.min(changes, max));
+  const sender = new WriteSender(window, () => undefined);
+  const writes = [0, 1].map(() => ({ operation: encodeCommand(DELETE) }));
+  for (const write of writes) sender.submit(write);
+  expect(window.isOpen).toBe(false);
+  changes = 1;
+  for (const write of writes) sender.onResponse(write, true);
+  expect(window.isOpen).toBe(true);
+});
+
+it('lets a session with many ephemeral znodes close while the window is full', () => {
+  const window = windowWith(() => 10_000);
+  const flood = new WriteSender(window, () => undefined);
+  while (window.isOpen) flood.submit({ operation: MB });
+  const send = vi.fn();
+  const operation = encodeCommand({ kind: 'sessionClose' }, { session: { epoch: 1, counter: 1 } });
+  new WriteSender(window, send).submit({ operation });
+  expect(send).toHaveBeenCalled();
 });
 
 it('checks its preconditions', () => {

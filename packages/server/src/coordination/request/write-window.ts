@@ -1,3 +1,5 @@
+import { KIND_DELETE_RECURSIVE, KIND_GUARDED, KIND_MASK, KIND_TRANSACTION, tagOf, type Result } from '@zkl/wire';
+
 /** The sizes of a `WriteWindow`. */
 export interface WriteWindowLimits {
   /** The size of the window in a cluster with a fast network and fast disks. */
@@ -11,6 +13,8 @@ export interface WriteWindowLimits {
 const LIMITS: WriteWindowLimits = { queueBytes: 1536 * 1024, freeBytes: 8 * 1024, rounds: 2 };
 /** The fixed cost of a write, as the number of bytes that take about as long to replicate. */
 const WRITE_BYTES = 512;
+/** The same for each further znode that a write changes. */
+const CHANGE_BYTES = 128;
 /** A probe shrinks the window to this share of `queueBytes` for one round. */
 const PROBE_SHARE = 1 / 8;
 /** The rounds between two probes double up to this number. */
@@ -18,8 +22,19 @@ const PROBE_INTERVAL_MAX = 64;
 /** More is the time to transfer a large value. Heartbeats would wait behind a window that long. */
 const BASE_LATENCY_MS_MAX = 1_000;
 
-interface Write {
+/** What a window knows about the work that writes cause. */
+export interface WriteWork {
+  /** The znodes that a write would change now, or `max` if it is at least that. */
+  changesOf(operation: Uint8Array, max: number): number;
+  /** Calls `respond` when the watchers of a committed write allow it: see `WatchedWrites`. */
+  pace(operation: Uint8Array, result: Result | Uint8Array, respond: () => void): void;
+}
+
+/** A write, as far as the window needs to know it. */
+export interface Write {
   readonly operation: Uint8Array;
+  /** Set by the window, and only once: the estimate changes when the write is applied. */
+  costBytes?: number | undefined;
 }
 
 /** A sender with a backlog. It calls `dequeue` when that is empty. */
@@ -40,8 +55,9 @@ interface Sample {
 }
 
 /**
- * Keeps the leader's log queue short. Nothing can overtake a write that has a zxid, so a backlog
- * waits here instead, where its senders take turns.
+ * The place where a server paces its clients' writes. It keeps the leader's log queue short:
+ * nothing can overtake a write that has a zxid, so a backlog waits here instead, where its senders
+ * take turns. A write costs its bytes and its changes, until `respond` releases its result.
  *
  * Each sender may always have 8 KiB in flight. This needs no owners, so it also works behind one
  * address, but thousands of small senders bypass the window.
@@ -51,6 +67,7 @@ export class WriteWindow {
   /** In flight beyond the free bytes. If those counted, small writes could starve a large one. */
   #bytes = 0;
   readonly #size: WindowSize;
+  readonly #work: WriteWork | undefined;
   #sample: Sample | undefined;
   /** The senders with a backlog, in round-robin order. */
   readonly #waiting = new Set<Sender>();
@@ -60,14 +77,34 @@ export class WriteWindow {
   readonly #answered = new Set<Sender>();
   #isScheduled = false;
 
-  constructor(limits: WriteWindowLimits = LIMITS) {
+  constructor(limits: WriteWindowLimits = LIMITS, work?: WriteWork) {
     if (limits.queueBytes <= 0) throw new RangeError('A write window without space would never open.');
     this.limits = limits;
     this.#size = new WindowSize(limits);
+    this.#work = work;
   }
 
   get isOpen(): boolean {
     return this.#waiting.size === 0 && this.#bytes < this.#size.bytes;
+  }
+
+  /** Estimating takes time, so ask only for the write that its sender would send next. */
+  costOf(write: Write): number {
+    const { operation } = write;
+    return (write.costBytes ??= operation.byteLength + WRITE_BYTES + CHANGE_BYTES * (this.#changesOf(operation) - 1));
+  }
+
+  /** Closing a session is not estimated, because that releases locks and must not wait. */
+  #changesOf(operation: Uint8Array): number {
+    const kind = tagOf(operation) & KIND_MASK;
+    if (kind !== KIND_DELETE_RECURSIVE && kind !== KIND_TRANSACTION && kind !== KIND_GUARDED) return 1;
+    return this.#work?.changesOf(operation, Math.ceil(this.limits.queueBytes / CHANGE_BYTES)) ?? 1;
+  }
+
+  /** Calls `done` when the sender of a committed write may have its result. */
+  respond(operation: Uint8Array, result: Result | Uint8Array, done: () => void): void {
+    if (this.#work === undefined) done();
+    else this.#work.pace(operation, result, done);
   }
 
   /** Queues a sender for a turn. One that is already queued keeps its place. */
@@ -196,8 +233,9 @@ export class WriteSender<W extends Write> implements Sender {
    * Call it once for each write that was sent. A cancelled write is still in the leader's queue.
    */
   onResponse(write: W, isCommitted: boolean): void {
-    if (this.#bytes < costOf(write)) throw new Error('A write that is not in flight got a response.');
-    this.#window.release(this, write, this.#setBytes(this.#bytes - costOf(write)), isCommitted);
+    const cost = this.#window.costOf(write);
+    if (this.#bytes < cost) throw new Error('A write that is not in flight got a response.');
+    this.#window.release(this, write, this.#setBytes(this.#bytes - cost), isCommitted);
   }
 
   /** Removes and returns the writes that have not been sent. */
@@ -209,7 +247,7 @@ export class WriteSender<W extends Write> implements Sender {
   sendNext(): number {
     const write = this.#backlog.shift();
     if (write === undefined) throw new Error('A sender without a backlog got a turn.');
-    const cost = costOf(write);
+    const cost = this.#window.costOf(write);
     if (this.#backlog.length === 0) this.#window.dequeue(this);
     this.#begin(write);
     return cost;
@@ -220,11 +258,11 @@ export class WriteSender<W extends Write> implements Sender {
   }
 
   #isFree(write: W): boolean {
-    return this.#bytes + costOf(write) <= this.#window.limits.freeBytes;
+    return this.#bytes + this.#window.costOf(write) <= this.#window.limits.freeBytes;
   }
 
   #begin(write: W): void {
-    this.#window.take(write, this.#setBytes(this.#bytes + costOf(write)));
+    this.#window.take(write, this.#setBytes(this.#bytes + this.#window.costOf(write)));
     this.#send(write);
   }
 
@@ -235,8 +273,4 @@ export class WriteSender<W extends Write> implements Sender {
     this.#bytes = bytes;
     return Math.abs(Math.max(freeBytes, bytes) - before);
   }
-}
-
-function costOf({ operation }: Write): number {
-  return operation.byteLength + WRITE_BYTES;
 }

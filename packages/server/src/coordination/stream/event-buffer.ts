@@ -1,3 +1,4 @@
+import type { DeliveryQueue } from '../watch/delivery-queue.js';
 import type { EncodedBatch, EventBatch, EventRun } from '../watch/shared-events.js';
 
 /** Consecutive watch messages (events, progress, snapshot part or error) for the same watches. */
@@ -17,50 +18,83 @@ interface Entry extends StepEvents {
 
 /** How many entries are searched for the same run, to send it once for all watches. */
 const SHARED_RUN_LOOKBACK = 8;
-/** The memory of an entry beside its messages. It limits the length of a buffer. */
+/** The cost of an entry beside its messages. It limits the length of a buffer. */
 const ENTRY_BYTES = 32;
 
-/** The unsent watch messages of one stream. */
+type Ledger = Pick<DeliveryQueue, 'addReferences' | 'onEncoded'>;
+
+/**
+ * The unsent watch messages of one stream, which count against the limits of the delivery queue
+ * until they are taken. Thousands of streams can wait for the same runs, so a buffer has no object
+ * of its own for a run.
+ */
 export class EventBuffer {
   bytes = 0;
-  #entries: Entry[] = [];
+  /** One for each run and each watch that receives it. */
+  references = 0;
+  readonly #ledger: Ledger;
+  /** Runs of events, and encoded messages without events. */
+  #contents: (EventRun | EncodedBatch)[] = [];
+  /** The watch or the watches that receive each of them. */
+  #ids: (number | number[])[] = [];
   /** True if several runs cover the same zxids. */
   #hasOverlap = false;
 
-  /** The newest entry. More watches may be added to its `ids`. */
-  get last(): StepEvents | undefined {
-    return this.#entries.at(-1);
+  constructor(ledger: Ledger) {
+    this.#ledger = ledger;
+  }
+
+  /** Whether `ids` was passed with the newest message. More watches may then be added to it. */
+  endsWith(ids: number[]): boolean {
+    return this.#ids.at(-1) === ids;
   }
 
   addRun(run: EventRun, id: number): void {
-    const entries = this.#entries;
-    for (let at = entries.length - 1; at >= 0 && at >= entries.length - SHARED_RUN_LOOKBACK; at -= 1) {
-      const before = entries[at]!;
-      if (before.run?.round !== run.round) break;
-      if (before.run === run) return void before.ids.push(id);
+    this.references += 1;
+    this.#ledger.addReferences(1);
+    const contents = this.#contents;
+    for (let at = contents.length - 1; at >= 0 && at >= contents.length - SHARED_RUN_LOOKBACK; at -= 1) {
+      const before = contents[at]!;
+      if ('body' in before || before.round !== run.round) break;
+      if (before === run) return void (this.#ids[at] = listOf(this.#ids[at]!)).push(id);
       this.#hasOverlap = true;
     }
-    return this.#add({ batches: run.batches, ids: [id], bytes: run.bytes, run });
+    return this.#add(run, id, run.bytes);
   }
 
   /** Adds an encoded `WatchBatch` that has no events. */
   addMessage(body: Uint8Array, ids: number[]): void {
-    this.#add({ batches: [{ body }], ids, bytes: body.byteLength, run: undefined });
+    this.#ledger.onEncoded(body.byteLength, false);
+    this.#add({ body }, ids, body.byteLength);
   }
 
   /** Empties the buffer. The events of different watches are in the order of their changes. */
   take(): readonly StepEvents[] {
-    const entries = this.#hasOverlap ? mergeRounds(this.#entries) : this.#entries;
-    this.#entries = [];
+    if (this.bytes === 0) return [];
+    const entries = this.#contents.map((content, at) => entryOf(content, listOf(this.#ids[at]!)));
+    const events = this.#hasOverlap ? mergeRounds(entries) : entries;
+    this.#ledger.addReferences(-this.references);
+    this.#contents = [];
+    this.#ids = [];
     this.#hasOverlap = false;
-    this.bytes = 0;
-    return entries;
+    this.bytes = this.references = 0;
+    return events;
   }
 
-  #add(entry: Entry): void {
-    this.#entries.push(entry);
-    this.bytes += ENTRY_BYTES + entry.bytes;
+  #add(content: EventRun | EncodedBatch, ids: number | number[], bytes: number): void {
+    this.#contents.push(content);
+    this.#ids.push(ids);
+    this.bytes += ENTRY_BYTES + bytes;
   }
+}
+
+function listOf(ids: number | number[]): number[] {
+  return typeof ids === 'number' ? [ids] : ids;
+}
+
+function entryOf(content: EventRun | EncodedBatch, ids: number[]): Entry {
+  if ('body' in content) return { batches: [content], ids, bytes: content.body.byteLength, run: undefined };
+  return { batches: content.batches, ids, bytes: content.bytes, run: content };
 }
 
 function mergeRounds(entries: readonly Entry[]): StepEvents[] {

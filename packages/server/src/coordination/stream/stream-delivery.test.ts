@@ -1,8 +1,10 @@
 // Tests how streams share the server's turns for watch events.
-import { encodeCommand, type StreamOperation } from '@zkl/wire';
-import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { encodeCommand, encodeResult, type StreamOperation } from '@zkl/wire';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import type { ForwardReply } from '../../peer/messages/forward-reply.js';
 import { TestCoordination } from '../../testing/test-coordination.js';
 import { TestStream } from '../../testing/test-stream.js';
+import { submitWrite } from '../request/write-path.js';
 import type { DeliveryLimits } from '../watch/delivery-queue.js';
 
 let server: TestCoordination;
@@ -12,7 +14,6 @@ let immediates: (() => void)[];
 
 const watch = (id: number, path = '/'): StreamOperation => ({ kind: 'watch', watch: { id, path, scope: 'subtree' } });
 const get = (path: string): StreamOperation => ({ kind: 'read', query: { kind: 'get', path }, linearizable: false });
-const create = (path: string) => ({ kind: 'create', path, data: null, mode: 'persistent' }) as const;
 
 /** Finishes the current turn, and returns what each client has received in it. */
 async function received(): Promise<string[]> {
@@ -146,36 +147,206 @@ it.each([{ backlogBytesMax: 1 }, { waitingBytesMax: 60 }])(
   },
 );
 
-it('delays writes while the backlog grows, for one round of the waiting streams', async () => {
-  await start({ backlogBytesPause: 5 });
-  server.isManual = true;
-  const propose = (path: string): void => server.coordination.propose(encodeCommand(create(path)), () => undefined);
+it('joins the runs of a stream that has reached the limit on all references', async () => {
+  await start({ referencesMax: 4 });
+  for (let i = 0; i < 10; i++) {
+    server.create(`/${i}`);
+    await received();
+  }
+  expect(server.coordination.counts.watchesBehind).toBe(3);
+  expect((await nextTurn())[1]).toBe('1: /0, 1: /1');
+  const log: string[] = [];
+  for (let turn = 0; turn < 12; turn++) log.push((await nextTurn())[1]!);
+  expect(log.filter(Boolean)).toEqual([[2, 3, 4, 5, 6, 7, 8, 9].map((i) => `1: /${i}`).join(', ')]);
+});
+
+it('counts the references of further watches, of complete messages, and within one turn', async () => {
+  const behindAfter = async (referencesMax: number, act: () => Promise<unknown>): Promise<number> => {
+    await start({ referencesMax });
+    await act();
+    server.create('/last');
+    const { watchesBehind } = server.coordination.counts;
+    for (const { stream } of clients) stream.end();
+    expect(server.coordination.streams.delivery.acceptsReferences(Infinity)).toBe(true);
+    return watchesBehind;
+  };
+  const withWatches = async () => {
+    clients[1]!.send(watch(2), watch(3), watch(4));
+    await received();
+    server.create('/a');
+    await received();
+  };
+  const withReply = async () => {
+    server.create('/a');
+    clients[1]!.send(get('/a'));
+    await received();
+  };
+  const inOneTurn = async () => ['/a', '/b'].forEach((path) => server.create(path));
+  for (const act of [withWatches, withReply, inOneTurn]) {
+    expect(await behindAfter(1, act)).toBeGreaterThan(0);
+    expect(await behindAfter(6, act)).toBeGreaterThan(0);
+    expect(await behindAfter(20, act)).toBe(0);
+  }
+});
+
+it('answers a stream that holds references beyond the limit', async () => {
+  await start({ referencesMax: 1 });
   server.create('/a');
   await received();
-  propose('/at-once');
-  server.create('/b');
+  clients[1]!.send(get('/a'));
   await received();
-  propose('/delayed');
-  const counts = [];
-  for (let turn = 0; turn < 5; turn++) {
-    counts.push(server.proposals.length);
-    server.create(`/more${turn}`);
-    await nextTurn();
+  expect((await nextTurn())[1]).toBe('1: /a, node');
+});
+
+it('counts messages without events in the backlog', async () => {
+  await start({ backlogBytesMax: 200 });
+  clients[1]!.send({ kind: 'watch', watch: { id: 2, path: '/none', scope: 'node', progressIntervalMs: 100 } });
+  await received();
+  server.create('/a');
+  await received();
+  const { delivery } = server.coordination.streams;
+  expect(delivery.hasSpace(0)).toBe(true);
+  await vi.advanceTimersByTimeAsync(200);
+  expect([delivery.hasSpace(0), delivery.isCongested]).toEqual([false, false]);
+});
+
+describe('while the backlog grows', () => {
+  const set = (path: string, client?: string): Uint8Array =>
+    encodeCommand(
+      { kind: 'set', path, data: null, expectedVersion: -1 },
+      client === undefined ? {} : { writeId: { clientId: client, requestId: ++requests, answeredThrough: 0 } },
+    );
+  let requests = 0;
+
+  /** Leaves all three clients in the queue. Only `/w` and its children are watched. */
+  async function congest(limits: Partial<DeliveryLimits> = {}): Promise<void> {
+    await start({ backlogBytesPause: 5, freeBytes: 0, ...limits }, '/w');
+    for (const path of ['/other', '/w', '/w/a', '/w/b']) {
+      server.create(path);
+      await received();
+    }
   }
-  expect(counts).toEqual([1, 1, 1, 1, 2]);
+
+  /** Each starts a write, and returns whether it has had its response. */
+  const writers = {
+    'a stream': (operation: Uint8Array) => {
+      const writer = new TestStream(server).hello();
+      clients.push(writer);
+      writer.send(operation);
+      return () => server.owners.total.requests === 0;
+    },
+    'a unary call': (operation: Uint8Array) => {
+      const done = vi.fn();
+      submitWrite(
+        server.coordination.streams,
+        { operation, hasWriteId: false, deadlineMs: performance.now() + 1_000 },
+        done,
+      );
+      return () => done.mock.calls.length > 0;
+    },
+    'another server': (operation: Uint8Array) => {
+      const done = vi.fn();
+      server.fromPeer('forward', operation, done);
+      return () => done.mock.calls.length > 0;
+    },
+  };
+
+  async function turnsUntil(isDone: () => boolean): Promise<number> {
+    await received();
+    let turns = 0;
+    for (; !isDone() && turns < 20; turns++) await nextTurn();
+    return turns;
+  }
+
+  it.each(Object.entries(writers))('a watched write of %s waits for one pass, and no other', async (_, write) => {
+    await congest();
+    expect(await turnsUntil(write(set('/other')))).toBe(0);
+    expect(await turnsUntil(write(set('/w')))).toBe(4);
+    expect(await turnsUntil(write(set('/w')))).toBe(0);
+  });
+
+  it('an unrelated write overtakes a response that waits', async () => {
+    await congest();
+    const isDone = writers['another server'](set('/w'));
+    expect(await turnsUntil(writers['another server'](set('/other')))).toBe(0);
+    expect(isDone()).toBe(false);
+  });
+
+  it("a follower's client waits for the follower's watchers, once the write is applied there", async () => {
+    await congest();
+    server.become('following');
+    const forwarded: [Uint8Array, (reply: ForwardReply) => void][] = [];
+    server.replica.transport.forward = (_to, operation, done) => void forwarded.push([operation, done]);
+    for (const [path, turns] of [
+      ['/other', 0],
+      ['/w', 4],
+    ] as const) {
+      const isDone = writers['a stream'](set(path));
+      await received();
+      const [operation, done] = forwarded.pop()!;
+      const { epoch, counter } = server.replica.state.appliedZxid;
+      done({ kind: 'result', result: encodeResult({ kind: 'deleted', zxid: { epoch, counter: counter + 1 } }) });
+      server.apply(operation);
+      expect(await turnsUntil(isDone)).toBe(turns);
+    }
+  });
+
+  it('the first events of each client are free, up to a sum', async () => {
+    await congest({ freeBytes: 150, backlogBytesPause: 300 });
+    server.apply({ kind: 'create', path: `/w/${'x'.repeat(300)}`, data: null, mode: 'persistent' });
+    const write = (names: string) => [...names].map((client) => writers['another server'](set('/w', client)));
+    const first = write('aaabcd');
+    await received();
+    expect(first.map((isDone) => isDone())).toEqual([true, true, false, true, true, false]);
+    await turnsUntil(first[2]!);
+    for (const path of ['/w/c', '/w/d', `/w/${'y'.repeat(300)}`]) {
+      server.create(path);
+      await received();
+    }
+    const second = write('aaa');
+    await received();
+    expect(second.map((isDone) => isDone())).toEqual([true, true, false]);
+  });
+
+  it('a write with few watchers does not wait', async () => {
+    await congest({ freeBytes: 200 });
+    const all = Array.from({ length: 5 }, () => writers['another server'](set('/w')));
+    expect(await turnsUntil(() => all.every((isDone) => isDone()))).toBe(0);
+  });
+
+  it('writers wait before the limit on references makes watches lag', async () => {
+    await congest({ backlogBytesPause: 1e6, referencesMax: 12 });
+    expect(await turnsUntil(writers['another server'](set('/w')))).toBe(4);
+    expect(server.coordination.counts.watchesFellBehind).toBe(0);
+  });
+
+  it('a unary call gets its result at its deadline', async () => {
+    await congest();
+    const done = vi.fn();
+    const request = { operation: set('/w'), hasWriteId: false, deadlineMs: performance.now() + 100 };
+    submitWrite(server.coordination.streams, request, done);
+    await vi.advanceTimersByTimeAsync(100);
+    expect(done.mock.calls).toMatchObject([[{ kind: 'result' }]]);
+  });
+
+  it('no response waits beyond the end of the leadership', async () => {
+    await congest();
+    const isDone = writers['another server'](set('/w'));
+    await received();
+    server.become('following');
+    expect(isDone()).toBe(true);
+  });
 });
 
 it('delays no write for watches that catch up', async () => {
-  await start({ backlogBytesPause: 5, roundBytes: 1 }, '/none');
+  await start({ backlogBytesPause: 5, referencesMax: 1, roundBytes: 1 }, '/none');
   const from = server.create('/a');
   for (let i = 0; i < 20; i++) server.create(`/a/${i}`);
-  server.isManual = true;
   for (const client of clients) client.send({ kind: 'watch', watch: { id: 2, path: '/a', scope: 'subtree', from } });
   let log = '';
-  for (let turn = 1; turn <= 30; turn++) {
+  for (let turn = 1; turn <= 100; turn++) {
     log += (await nextTurn())[2]!;
-    server.coordination.propose(encodeCommand(create('/b')), () => undefined);
-    expect(server.proposals).toHaveLength(turn);
+    expect(server.coordination.streams.delivery.isCongested).toBe(false);
   }
   expect(log).toContain('2: /a/19');
 });
@@ -188,17 +359,4 @@ it('lets a bounded number of small messages overtake the queue in each turn', as
     expect(await received()).toEqual([`1: ${path}`, '', '']);
     expect(await nextTurn()).toEqual(['', `1: ${path}`, `1: ${path}`]);
   }
-});
-
-it('holds no write beyond the end of its leadership', async () => {
-  await start({ backlogBytesPause: 5 });
-  server.isManual = true;
-  for (const path of ['/a', '/b']) {
-    server.create(path);
-    await received();
-  }
-  server.coordination.propose(encodeCommand(create('/held')), () => undefined);
-  expect(server.proposals).toHaveLength(0);
-  server.become('following');
-  expect(server.proposals).toHaveLength(1);
 });

@@ -26,6 +26,8 @@ export class StreamWrite {
   readonly ticket: OperationsTicket;
   /** The index under which the operation metrics count this write. */
   counted = 0;
+  /** What it counts in the write window. */
+  costBytes: number | undefined;
   state: 'waiting' | 'inFlight' | 'done' = 'waiting';
   /**
    * The state machine's result, still encoded if the write was forwarded to the leader. A completed

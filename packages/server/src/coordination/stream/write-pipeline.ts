@@ -113,20 +113,22 @@ export class WritePipeline {
       this.#sender.onResponse(write, false);
       this.#onNoResult(write, { kind: 'refused', reason: 'notLeader' });
     } else if (target === 0) {
-      this.#dependencies.propose(write.operation, (reply) => {
-        this.#sender.onResponse(write, reply.kind === 'applied');
-        if (round !== this.#round) return;
-        if (reply.kind === 'applied') this.#onResult(write, reply.result);
-        else this.#onNoResult(write, reply);
-      });
-    } else {
-      this.#dependencies.forward(target, write.operation, (reply) => {
-        this.#sender.onResponse(write, reply.kind === 'result');
-        if (round !== this.#round) return;
-        if (reply.kind === 'result') this.#onForwarded(write, reply.result);
-        else this.#onNoResult(write, reply);
-      });
+      this.#dependencies.propose(write.operation, (reply) => this.#onReply(write, round, reply));
+    } else this.#dependencies.forward(target, write.operation, (reply) => this.#onReply(write, round, reply));
+  }
+
+  #onReply(write: StreamWrite, round: number, reply: ProposalReply | ForwardReply): void {
+    if (reply.kind === 'refused' || reply.kind === 'unknown') {
+      this.#sender.onResponse(write, false);
+      if (round === this.#round) this.#onNoResult(write, reply);
+      return;
     }
+    this.#dependencies.window.respond(write.operation, reply.result, () => {
+      this.#sender.onResponse(write, true);
+      if (round !== this.#round) return;
+      if (reply.kind === 'applied') this.#onResult(write, reply.result);
+      else this.#onForwarded(write, reply.result);
+    });
   }
 
   /**

@@ -4,12 +4,16 @@ export interface DeliveryLimits {
   readonly turnBytes: number;
   /** The approximate size of the changes that are handed to each watch at once. */
   readonly roundBytes: number;
-  /** Above this backlog, writes are delayed until the waiting clients were served. */
+  /** Above this backlog, the writers that cause it wait until the waiting clients were served. */
   readonly backlogBytesPause: number;
+  /** Except for this much of each writer's events, and for a write that sends no more in total. */
+  readonly freeBytes: number;
   /** With this backlog, waiting clients get no more events, and catch up from the history. */
   readonly backlogBytesMax: number;
   /** The same for the events of one waiting client. */
   readonly waitingBytesMax: number;
+  /** The same for the references to events that all clients hold. Each takes about 24 bytes. */
+  readonly referencesMax: number;
   /** What small messages that overtake the queue may add to `turnBytes`. */
   readonly overtakingBytes: number;
 }
@@ -19,12 +23,14 @@ export const DELIVERY_LIMITS: DeliveryLimits = {
   turnBytes: 8 * 1024 * 1024,
   roundBytes: 64 * 1024,
   backlogBytesPause: 128 * 1024,
+  freeBytes: 8 * 1024,
   backlogBytesMax: 64 * 1024 * 1024,
   waitingBytesMax: 2 * 1024 * 1024,
+  referencesMax: 1_000_000,
   overtakingBytes: 1024 * 1024,
 };
 
-/** The size of all events encoded so far, and of those that are not for a catch-up. */
+/** The memory of all messages encoded so far, and the size of the events that were live. */
 interface Encoded {
   readonly bytes: number;
   readonly liveBytes: number;
@@ -32,14 +38,21 @@ interface Encoded {
 
 /** A write to a socket takes about as long as sending this many more bytes. */
 const SEND_BYTES = 8 * 1024;
+/** The objects of an encoded batch take about this much memory beside its bytes. */
+const BATCH_BYTES = 256;
+/** A client may always hold this share of `referencesMax`, so a quiet one is not affected by it. */
+const FREE_REFERENCES_SHARE = 16 / 1_000_000;
+/** The writes whose events are remembered. A response follows its write within far fewer. */
+const WRITES_MAX = 65_536;
 
 /**
  * Spreads the sending of watch events over turns of the event loop, for all protocols, first come,
  * first served. A client that waits here holds only references to events, which are encoded once
  * and no longer depend on the change history.
  *
- * The *backlog* is the size of the events that were encoded since the first client in the queue
- * began to wait. It bounds the memory that waiting adds, however many clients share those events.
+ * Two sums bound the memory that waiting adds. The *backlog* is the size of the messages that were
+ * encoded since the first client in the queue began to wait, and counts a shared one once. The
+ * *references* are counted for each watch that has yet to receive a run of events.
  */
 export class DeliveryQueue {
   readonly limits: DeliveryLimits;
@@ -47,6 +60,9 @@ export class DeliveryQueue {
   readonly #waiting = new Map<() => void, { readonly sinceMs: number; readonly encoded: Encoded }>();
   #encoded: Encoded = { bytes: 0, liveBytes: 0 };
   #backlogStart = this.#encoded;
+  /** The events of recent writes, by the counter of their zxid: once, and for all watches. */
+  readonly #writes = new Map<number, { bytes: number; sentBytes: number }>();
+  #references = 0;
   #usedBytes = 0;
   #overtakingBytes = 0;
   #isTurnDue = false;
@@ -74,7 +90,9 @@ export class DeliveryQueue {
   /** True if writes produce events faster than they are sent. A catch-up must not delay writes. */
   get isCongested(): boolean {
     const liveBytes = this.#encoded.liveBytes - this.#backlogStart.liveBytes;
-    return this.#waiting.size > 0 && liveBytes > this.limits.backlogBytesPause;
+    if (this.#waiting.size === 0 || liveBytes === 0) return false;
+    // Writers must slow down before watches lag, because a lagging watch no longer paces them.
+    return liveBytes > this.limits.backlogBytesPause || 2 * this.#references > this.limits.referencesMax;
   }
 
   /** How long the first client in the queue has waited, or 0 if none waits. */
@@ -88,14 +106,43 @@ export class DeliveryQueue {
     return waitingBytes < this.limits.waitingBytesMax && this.#backlogBytes < this.limits.backlogBytesMax;
   }
 
+  /** Whether a client that holds this many references may be given more. True if it has none. */
+  acceptsReferences(held: number): boolean {
+    const { referencesMax } = this.limits;
+    return this.#references < referencesMax || held <= FREE_REFERENCES_SHARE * referencesMax;
+  }
+
+  /** Counts the references that a client takes, or releases them if `count` is negative. */
+  addReferences(count: number): void {
+    this.#references += count;
+  }
+
   get #backlogBytes(): number {
     return this.#waiting.size === 0 ? 0 : this.#encoded.bytes - this.#backlogStart.bytes;
   }
 
-  /** Counts new events, once for all clients that share them. */
+  /** Counts a new batch, once for all clients. It is live unless it is for a lagging watch. */
   onEncoded(bytes: number, isLive: boolean = true): void {
     const before = this.#encoded;
-    this.#encoded = { bytes: before.bytes + bytes, liveBytes: before.liveBytes + (isLive ? bytes : 0) };
+    this.#encoded = { bytes: before.bytes + BATCH_BYTES + bytes, liveBytes: before.liveBytes + (isLive ? bytes : 0) };
+  }
+
+  /** Notes that a change of the write with this zxid counter matches these many watches. */
+  onMatched(counter: number, bytes: number, watches: number): void {
+    if (this.#waiting.size === 0) return;
+    let write = this.#writes.get(counter);
+    if (write === undefined) {
+      if (this.#writes.size >= WRITES_MAX) this.#writes.clear();
+      this.#writes.set(counter, (write = { bytes: 0, sentBytes: 0 }));
+    }
+    write.bytes += bytes;
+    write.sentBytes += bytes * watches;
+  }
+
+  /** What a write has added to the backlog, or 0 if its events for all watches are little work. */
+  watchedBytesOf(counter: number): number {
+    const write = this.#writes.get(counter);
+    return write !== undefined && write.sentBytes > this.limits.freeBytes ? write.bytes : 0;
   }
 
   /** Charges messages of this total size to the current turn. */
@@ -128,5 +175,6 @@ export class DeliveryQueue {
       this.#waiting.delete(task);
       task();
     }
+    if (this.#writes.size > 0) this.#writes.clear();
   }
 }
