@@ -61,7 +61,7 @@ it('copies no large run or batch, and keeps the order', () => {
 });
 
 it('leaves joining to a transport that converts frames, and charges its higher cost', () => {
-  const { calls, emit } = waitingCalls(3, { turnBytes: 50_000 }, { joinsFrames: true, byteCost: 4 });
+  const { calls, emit } = waitingCalls(3, { turnBytes: 100_000 }, { joinsFrames: true, sendCost: 4 });
   for (let run = 0; run < 50; run++) emit(100);
   nextTurn();
   expect(calls.map(({ writes }) => writes.length)).toEqual([50, 50, 0]);

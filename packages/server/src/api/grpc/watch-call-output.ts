@@ -101,6 +101,7 @@ export class WatchCallOutput implements WatchSink {
   #flush(): void {
     if (this.#events.bytes === 0) return;
     const rpc = this.#rpc;
+    const { sendCost = 1 } = rpc;
     let frames: Uint8Array[] = [];
     let costBytes = 0;
     for (const { batches } of this.#events.take()) {
@@ -112,12 +113,12 @@ export class WatchCallOutput implements WatchSink {
           costBytes += part.body.byteLength;
         } else {
           frames.push(part);
-          costBytes += (RUN_BYTES + part.byteLength) * (rpc.byteCost ?? 1);
+          costBytes += (RUN_BYTES + part.byteLength) * sendCost;
         }
       }
     }
     sendFrames(rpc, frames);
-    this.#delivery.onSent(costBytes);
+    this.#delivery.onSent(costBytes, sendCost);
   }
 }
 

@@ -44,8 +44,8 @@ export interface RpcStream {
   send(frame: Uint8Array): void;
   /** True if the transport joins consecutive frames itself, after it has converted each. */
   readonly joinsFrames?: boolean;
-  /** How many times longer a byte of such frames takes than over gRPC. Default: 1. */
-  readonly byteCost?: number;
+  /** How many times longer sending small frames takes than over gRPC. Default: 1. */
+  readonly sendCost?: number;
   /** Has the effect of sending `batchFrame(batch, ids)`, but is cheaper for a large batch. */
   sendBatch?(batch: EncodedBatch, ids: readonly number[]): void;
   /** False if the batch exceeds the protocol's size limit of a message. Default: true. */
