@@ -4,10 +4,12 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { createClient, isZklError, Lock, Queue } from '@zkl/client-sdk';
 import { PROBLEMS, readDataFacts } from '@zkl/client-sdk/internal/problems';
 import { expect, it, vi } from 'vitest';
+import { WatchLag } from '../../packages/server/src/metrics/watch-lag.js';
+import { PeerQueries } from '../../packages/server/src/peer/calls/peer-queries.js';
 import { fileWith, POLICY, startGuarded, tokenOf } from '../auth/support.js';
 import { zkl } from '../cli/run-zkl.js';
 import { Cleanup } from '../support/cleanup.js';
-import { planCluster, startServer } from '../support/cluster.js';
+import { planCluster, startCluster, startServer } from '../support/cluster.js';
 import { freePort } from '../support/ports.js';
 import { storeJob } from '../support/stored-job.js';
 import { until } from '../support/until.js';
@@ -212,4 +214,15 @@ it('notes watch events that stay late, with the owner of the most watches, and p
   const check = await status('--check', '--json', '--ignore', Object.keys(PROBLEMS).join());
   expect([check.code, check.stdout]).toEqual([0, expect.stringMatching(note)]);
   expect(await metric('zkl_watch_lag_seconds')).toBeGreaterThanOrEqual(10);
+});
+
+it('notes the late events of a server that is too busy to report to the overview in time', async () => {
+  await using cleanup = new Cleanup();
+  const cluster = await startCluster(cleanup, 3);
+  const lag = { ageMs: 2_000, lastedMs: 20_000, owner: 'caller web', ownerWatches: 400 };
+  const lasting = vi.spyOn(WatchLag.prototype, 'lasting', 'get').mockReturnValue(lag);
+  const send = vi.spyOn(PeerQueries.prototype, 'send').mockResolvedValue(undefined);
+  cleanup.add(() => [lasting, send].forEach((spy) => spy.mockRestore()));
+  const { stderr } = await zkl(['status', '--endpoints', cluster.endpoints.join()]);
+  expect(stderr.match(/\d(?= has sent watch events late)/g)).toEqual(['1', '2', '3']);
 });

@@ -22,8 +22,11 @@ export interface ReadStatusOptions {
   readonly timeoutMs?: number | undefined;
   /** How long a server may scan its data for problems. Undefined if problems are not wanted. */
   readonly scanWaitMs?: number | undefined;
-  /** Whether to ask a server directly if its report, or its disk, was too late for the overview. */
-  readonly asksAgain?: boolean;
+  /**
+   * Which servers to ask directly if their report was too late for the overview. With `all`, also
+   * those whose disk was.
+   */
+  readonly asksAgain?: 'serving' | 'all' | undefined;
   /** The user gave no endpoints. */
   readonly hasDefaultEndpoints: boolean;
 }
@@ -92,8 +95,7 @@ export async function readStatus(client: Client, options: ReadStatusOptions): Pr
   const rows = kept.map((row) => (isRunning(row) ? withReportedStatus(row, overview) : row));
   const { isChanging, ...quorum } = quorumOf(rows, overview);
   const groups = groupByHistory(rows).map((group) => statusesOf(group.rows).map(({ serverId }) => serverId));
-  const completed =
-    overview && options.asksAgain ? await withLateReports(client, statuses, overview, signal) : undefined;
+  const completed = overview && (await withLateReports(client, statuses, overview, options));
   const facts: ClusterFacts = {
     ...quorum,
     nowMs: Date.now(),
@@ -113,11 +115,12 @@ async function withLateReports(
   client: Client,
   statuses: readonly ServerStatus[],
   { reports }: FullOverview,
-  signal: AbortSignal,
+  { signal, asksAgain }: ReadStatusOptions,
 ): Promise<FullOverview['reports']> {
-  const asked = statuses.map(async ({ serverId, address }) => {
+  const asked = statuses.map(async ({ serverId, address, serving }) => {
     const first = reports.find((report) => report.serverId === serverId);
     if (first !== undefined && first.diagnostics?.diskSizeBytes !== 0) return [];
+    if (asksAgain !== 'all' && !(asksAgain === 'serving' && serving && first === undefined)) return [];
     if (first !== undefined) await delay(DISK_WAIT_MS, undefined, { signal }).catch(() => undefined);
     const own = await readOverview(client, { signal, address, timeoutMs: FOLLOW_UP_TIMEOUT_MS }).catch(() => undefined);
     return own?.reports.filter((report) => report.serverId === serverId) ?? [];

@@ -51,7 +51,7 @@ export async function showStatus(context: Context, flags: StatusFlags): Promise<
     signal,
     timeoutMs: isWait ? undefined : context.timeoutMs,
     scanWaitMs: isCheck ? CHECK_SCAN_WAIT_MS : output.json ? undefined : SCAN_WAIT_MS,
-    asksAgain: isCheck,
+    asksAgain: isCheck ? 'all' : output.json ? undefined : 'serving',
     hasDefaultEndpoints,
   });
   const isLocal = hasDefaultEndpoints && (await connection.isLocal());
