@@ -41,12 +41,14 @@ describe('while events wait for the server', () => {
   });
 
   it('the zxid of a ping is that of the last response that was sent', async () => {
-    const { host, writer, client } = await start({ heartbeatEventsMax: 30 });
+    const { host, writer, client, link, sendAll } = await start({ heartbeatEventsMax: 30 });
     const read = client.send(r.getData('/b'));
     await host.settle();
     await writer.call(r.multi(...PATHS.map((path) => r.delete(path))));
     const ping = await client.send(r.ping());
     expect([client.events.length, ping.zxid]).toEqual([30, (await read).zxid]);
+    await sendAll();
+    expect([client.events.length, link.bufferedBytes]).toEqual([50, 0]);
   });
 
   it('a client that sends requests instead of pings receives something within its read timeout', async () => {
@@ -91,6 +93,39 @@ describe('while events wait for the server', () => {
     expect(responsesOf(client).length).toBe(5);
   });
 
+  it('a ping does not raise the zxid past what a request that was read ahead must still report', async () => {
+    const { host, writer, client, sendAll } = await start({ unsentBytesPause: 100, heartbeatEventsMax: 30 });
+    const lastSeen = client.lastZxid;
+    await writer.call(r.setData('/lock', ''));
+    void client.send(r.setWatches(lastSeen, { data: ['/lock'] }));
+    expect((await client.send(r.ping())).zxid).toEqual(lastSeen);
+    await sendAll();
+    expect((await client.send(r.ping())).zxid).toEqual(host.appliedZxid);
+  });
+
+  it('a request that was read ahead keeps the auth IDs from before a later auth request', async () => {
+    const { host, client, link, sendAll } = await start({ unsentBytesPause: 100 });
+    const requests = [r.whoAmI(), r.auth('digest', 'user:secret'), r.whoAmI()];
+    const responses = Promise.all(requests.map((request) => client.send<unknown>(request)));
+    await host.settle();
+    await sendAll();
+    expect((await responses).map(({ value }) => JSON.stringify(value ?? '').includes('user'))).toEqual([
+      false,
+      false,
+      true,
+    ]);
+    expect(link.bufferedBytes).toBe(0);
+  });
+
+  it('nothing is read ahead from a client that does not read', async () => {
+    const { host, client, socket } = await start({ unsentBytesPause: 100 });
+    socket.stopReading();
+    host.runWaitingSends();
+    void client.send(r.exists('/b'));
+    await host.settle();
+    expect([socket.isPaused, host.frontEnd.stats.requests.get('exists')]).toEqual([true, undefined]);
+  });
+
   it('a request to close the session keeps the connection alive until its turn', async () => {
     const { host, client, connected, sendAll } = await start({ unsentBytesPause: 100, heartbeatEventsMax: 0 });
     const closed = client.send(r.closeSession());
@@ -111,10 +146,11 @@ describe('while events wait for the server', () => {
     await writer.call(r.multi(...paths.slice(1).map((path) => r.create(path))));
     await host.settle();
     expect(clients.map(({ events }) => events.length)).toEqual([0, 0, 1, 1, 0]);
-    await clients[2]!.call(r.getData('/1', true));
+    host.runWaitingSends();
+    await clients[0]!.call(r.getData('/1', true));
     await writer.call(r.delete('/1'));
     await host.settle();
-    expect(clients[2]!.events.length).toBe(2);
+    expect(clients[0]!.events.length).toBe(2);
   });
 
   it('their age counts across slices, but not while the client does not read', async () => {

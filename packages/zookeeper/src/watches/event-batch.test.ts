@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { FrontEndLimits } from '../limits.js';
 import { MemoryHost, requests as r, WATCHER_TYPE, type RawClient, type RawRequest } from '../testing/index.js';
 
@@ -46,6 +46,16 @@ describe('many one-shot watches', () => {
     await deleteAll();
     await client.send(r.exists('/a/9'));
     expect([shown(client), host.frontEnd.stats.watches]).toEqual([[...PATHS, 'response'], 24]);
+  });
+
+  it("count against the server's time slice when a response needs them", async () => {
+    const { host, client, link, deleteAll } = await start();
+    await deleteAll();
+    link.releaseWatch = () => void (host.nowMs += 1);
+    const charge = vi.spyOn(link, 'chargeSlice');
+    await client.send(r.exists('/b'));
+    // Two of its ten watches had fired before.
+    expect(charge).toHaveBeenCalledWith(8);
   });
 
   it('fire only for its connection at an ordering barrier', async () => {
