@@ -63,3 +63,14 @@ describe('PendingWrites', () => {
     ]);
   });
 });
+
+it.each([
+  [4, 4, false],
+  [4, 5, true],
+  [3, 5, false],
+])('a write of work %i at 5 counts as long and committed up to %i: %s', (work, counter, expected) => {
+  const pending = new PendingWrites<string>();
+  pending.assign(pending.add([collect().done], 1, 3), block(1, 4, 1));
+  pending.assign(pending.add([collect().done], 1, work), block(1, 5, 1));
+  expect(pending.hasCommitted(4, { epoch: 1, counter })).toBe(expected);
+});

@@ -27,6 +27,17 @@ async function abandon({ cluster, client }: Pick<ReturnType<typeof startScripted
   return { exclusionId: { clientId, requestId: 1, answeredThrough: 0 }, clientId };
 }
 
+/** Gives up another write, and answers a read, after which a handover has no write to wait for. */
+async function abandonNext({ cluster, client }: Parameters<typeof abandon>[0], options = {}) {
+  const write = trackAbortable(({ signal }) => client.delete('/abandoned', { ...options, signal }));
+  await advance();
+  const { clientId, requestId } = cluster.stream.writeIds.at(-1)!;
+  await write.abort();
+  track(client.exists('/read'));
+  await cluster.reply(ABSENT);
+  return { clientId, requestId, answeredThrough: 0 };
+}
+
 async function start(options = {}) {
   const scene = startScripted({ discover: false, ...options });
   return { ...scene, ...(await abandon(scene)) };
@@ -104,6 +115,13 @@ describe('after a write was given up, the next write', () => {
     expect(cluster.stream.writeIds.at(-1)).toEqual({ clientId, requestId: 2, answeredThrough: 1 });
   });
 
+  it('gets its own error behind an exclusion that has succeeded', async () => {
+    const { cluster, client } = await start();
+    const next = track(client.delete('/next'));
+    await cluster.reply(EXCLUDED, failed('NO_NODE'));
+    expect(next.status).toBe('NO_NODE rejected');
+  });
+
   it('gets its own refusal at once if the caller may not write', async () => {
     const { cluster, client } = await start({ writesInFlightMax: 1 });
     for (const path of ['/a', '/b']) {
@@ -172,6 +190,56 @@ describe('a handover in a session, after its client has given up a write', () =>
     await cluster.cut();
     await cluster.reply(ABSENT);
     expect(stream.writeIds).toEqual([{ clientId, requestId: 2, answeredThrough: 0 }]);
+  });
+
+  it('follows the exclusion of a second write, although that of the first is confirmed later', async () => {
+    const scene = await startSession();
+    const { stream, reply, release } = scene;
+    release();
+    await advance();
+    const secondId = await abandonNext(scene);
+    await reply(EXCLUDED);
+    await reply(DELETED);
+    release();
+    await advance();
+    expect(stream.received).toEqual([EXCLUSION, 'delete /lock', EXCLUSION]);
+    expect(stream.writeIds.at(-1)).toEqual(secondId);
+  });
+
+  it('still follows an exclusion if a recipe has given up a second write', async () => {
+    const scene = await startSession();
+    const secondId = await abandonNext(scene, INTERNAL_CALL);
+    scene.release();
+    await advance();
+    expect(scene.stream.writeIds).toEqual([secondId]);
+  });
+
+  it('follows the later exclusion if it waits together with a handover for an earlier one', async () => {
+    const scene = await startSession();
+    const { stream, reply, release } = scene;
+    release();
+    await advance();
+    const secondId = await abandonNext(scene);
+    release();
+    await advance();
+    await reply(EXCLUDED);
+    expect(stream.received.filter((call) => call === 'delete /lock').length).toBeLessThan(2);
+    expect(stream.writeIds).toContainEqual(secondId);
+  });
+
+  it.each([
+    ['again after a refusal', refused('MEMORY_FULL'), EXCLUSION],
+    ['again after a temporary error', failed('TOO_MANY_CLIENTS'), EXCLUSION],
+    ['no more if the id belongs to another caller', failed('CLIENT_FORGOTTEN'), 'delete /lock'],
+  ])('tries the exclusion %s', async (_, failure, next) => {
+    const { stream, reply, release } = await startSession();
+    release();
+    await advance();
+    await reply(failure);
+    await reply(DELETED);
+    release();
+    await advance();
+    expect(stream.received).toEqual([EXCLUSION, 'delete /lock', next]);
   });
 
   it('does not delay the calls of the client, or other calls of the session', async () => {
@@ -441,6 +509,17 @@ it('a handover does not cancel the close of a session that was given up', async 
   expect(cluster.streams.flatMap(({ received }) => received)).not.toContain(EXCLUSION);
 });
 
+it('a handover does not cancel a write that a recipe has given up', async () => {
+  const scene = await startScriptedSession();
+  await advance();
+  const { session, cluster } = scene;
+  const { stream } = cluster;
+  await abandonNext(scene, INTERNAL_CALL);
+  track(handOver(session, '/lock', () => session.delete('/lock')));
+  await advance();
+  expect(stream.received).toEqual(['delete /lock']);
+});
+
 describe('the release of a lease, after its client has given up a write', () => {
   async function release() {
     const scene = await start();
@@ -461,6 +540,22 @@ describe('the release of a lease, after its client has given up a write', () => 
     await cluster.reply(ABSENT);
     expect(cluster.calls).toContain('Release');
     expect(cluster.stream.isClosed).toBe(true);
+  });
+
+  it('waits again after a second write was given up', async () => {
+    const { cluster, client, dataStream } = await release();
+    await cluster.reply(EXCLUDED);
+    await cluster.reply(ABSENT);
+    const write = trackAbortable((options) => client.delete('/abandoned', options));
+    await advance();
+    const { clientId, requestId } = dataStream.writeIds.at(-1)!;
+    await write.abort();
+    track(client.exists('/read'));
+    await cluster.reply(ABSENT);
+    track(releaseLease(client, 'other'));
+    await advance();
+    expect(cluster.stream.writeIds).toEqual([{ clientId, requestId, answeredThrough: 0 }]);
+    expect(cluster.calls.filter((call) => call === 'Release')).toHaveLength(1);
   });
 
   it('shares that stream and the exclusion with other releases', async () => {
