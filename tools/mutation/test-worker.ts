@@ -6,6 +6,7 @@ import { createInterface, type Interface } from 'node:readline';
 import type { Plugin } from 'vitest/config';
 import { createVitest, type Vitest } from 'vitest/node';
 import { BUNDLED_FILES } from '../testing/bundle.js';
+import { seededFastCheck } from '../testing/first-seed.js';
 import { PLATFORM_TAGS } from '../testing/tiers.js';
 import type { Job, Report, Request } from './messages.js';
 import { processClock } from './process-clock.js';
@@ -71,7 +72,7 @@ export class TestWorker {
     const vitest = await createVitest(
       'test',
       { config: false, watch: false, reporters: [{}] },
-      { test, resolve, ssr: { resolve }, plugins: [plugin] },
+      { test, resolve, ssr: { resolve }, plugins: [plugin, seededFastCheck] },
     );
     return new TestWorker(vitest, listener);
   }

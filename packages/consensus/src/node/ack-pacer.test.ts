@@ -4,7 +4,9 @@ import { AckPacer } from './ack-pacer.js';
 
 function congested() {
   const [sent, tasks] = [[] as string[], [] as (() => void)[]];
-  const pacer = new AckPacer({ send: (_to, { kind, attempt }: Message & { attempt?: number }) => void sent.push(`${kind} ${attempt}`) });
+  const pacer = new AckPacer({
+    send: (_to, { kind, attempt }: Message & { attempt?: number }) => void sent.push(`${kind} ${attempt}`),
+  });
   const downstream = { isCongested: true, wait: (task: () => void) => void tasks.push(task) };
   pacer.downstream = downstream;
   const send = (kind: Message['kind'], attempt: number, isServingFollower = true) =>

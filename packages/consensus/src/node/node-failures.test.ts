@@ -298,3 +298,9 @@ describe('a leader that is deposed', () => {
     expect(await leader.after(2_000)).toBe('unknown');
   });
 });
+
+it('fails if the first write of a new cluster is not bytes', async () => {
+  const member = memberOf(1, [1], { firstWrite: () => 'text' as never });
+  await member.node.start();
+  expect(await member.after(200)).toContain('The result of firstWrite() must be a Uint8Array');
+});

@@ -520,6 +520,33 @@ it('a handover does not cancel a write that a recipe has given up', async () => 
   expect(stream.received).toEqual(['delete /lock']);
 });
 
+it('a rollback keeps the id of a write that was sent, so that it cannot be applied twice', async () => {
+  const { cluster, client } = startScripted({ discover: false });
+  track(client.delete('/sent'));
+  await advance();
+  const { stream } = cluster;
+  client[INTERNALS].caller!.clusterAccess.histories.onRollback(0);
+  await advance();
+  expect(cluster.stream).not.toBe(stream);
+  expect(cluster.stream.writeIds).toEqual(stream.writeIds);
+});
+
+it.each([
+  ['follows the exclusion of a write that was given up', true, [EXCLUSION]],
+  ['does not cancel a write that is pending', false, []],
+])('the close of a client with a stalled stream %s', async (_, isAborted, exclusions) => {
+  const { cluster, client } = await startScriptedSession();
+  await advance();
+  const { stream } = cluster;
+  const first = trackAbortable((options) => client.delete('/first', options));
+  track(client.delete('/keeps-the-stream'));
+  await advance();
+  if (isAborted) await first.abort();
+  track(client.close());
+  await advance(5_000);
+  expect(stream.received).toEqual([...exclusions, 'sessionClose']);
+});
+
 describe('the release of a lease, after its client has given up a write', () => {
   async function release() {
     const scene = await start();

@@ -58,3 +58,13 @@ it('encodes a batch byte for byte as the schema does', () => {
     { numRuns: 500 },
   );
 });
+
+it('a number is complete wherever the buffer ends', () => {
+  const encode = (offset: number) => {
+    const out = new ByteWriter(64);
+    out.raw(new Uint8Array(offset));
+    writeBatchZxid({ epoch: 0xffff_ffff, counter: 1 }, out);
+    return [...out.content().subarray(offset)];
+  };
+  for (let offset = 50; offset <= 64; offset++) expect(encode(offset)).toEqual(encode(0));
+});
