@@ -1,3 +1,4 @@
+// @module-tag slow
 import { readdir, readFile, rm, stat, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Client } from '@zkl/client-sdk';

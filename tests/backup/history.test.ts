@@ -1,3 +1,4 @@
+// @module-tag slow
 // `zkl history` and `zkl export`, from the servers and from a directory of `zkl backup follow`.
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -1,3 +1,4 @@
+// @module-tag slow
 import type { Session } from '@zkl/client-sdk/web';
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag slow
 import { createClient, type Client } from '@zkl/client-sdk';
 import { expect, test } from 'vitest';
 import { startLocalCluster } from '../support/local-cluster.js';

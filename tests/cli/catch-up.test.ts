@@ -1,3 +1,4 @@
+// @module-tag slow
 import { rm } from 'node:fs/promises';
 import type { ProcessCluster } from '@zkl/cli/cluster';
 import { type Client, createClient } from '@zkl/client-sdk';

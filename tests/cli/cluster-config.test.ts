@@ -1,3 +1,4 @@
+// @module-tag slow
 // Tests which settings `cluster start` remembers, and what it says about them.
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';

@@ -82,7 +82,7 @@ describe('one-shot commands', () => {
     expect((await one(['get', '/raw', '--raw'])).stdout).toBe('a\nb');
   });
 
-  test('a write without a majority fails with a clear error within its deadline', async () => {
+  test('a write without a majority fails with a clear error within its deadline', { tags: 'slow' }, async () => {
     const leader = await cluster.leader();
     const others = cluster.members.filter(({ id }) => id !== leader.id);
     await Promise.all(others.map(({ id }) => cluster.kill(id)));
@@ -241,7 +241,7 @@ test('an unknown server id fails immediately with the exit code for usage errors
 });
 
 describe('files and pipes', () => {
-  test('--from-file stores the bytes of a file or of standard input unchanged', async () => {
+  test('--from-file stores the bytes of a file or of standard input unchanged', { tags: 'slow' }, async () => {
     const file = join(parent, 'data.bin');
     const bytes = Buffer.from([0xef, 0xbb, 0xbf, 0x61, 0x0d, 0x0a, 0xff, 0x00, 0x0a]);
     await writeFile(file, bytes);

@@ -21,23 +21,29 @@ test.each([
   ['new', 'was created', (path: string) => site.client.create(path, 'theirs')],
   ['old', 'was set', (path: string) => site.client.set(path, 'theirs')],
   ['old', 'has a new child', (path: string) => site.client.create(`${path}/theirs`)],
-])('`apply` writes nothing if %s %s after the diff, in the same run or since --base', async (name, what, change) => {
-  const directory = await site.files({ a: '2', b: '2', new: '2' });
-  for (const isOneRun of [true, false]) {
-    const root = await site.tree({ a: '1', b: '1', old: '1' });
-    const words = ['apply', directory, root, '--prune'];
-    const base = ['--base', String((await site.run([...words, '--dry-run', '--json'])).lines().at(-1)?.zxid)];
-    let theirs: unknown;
-    const act = async (): Promise<void> => {
-      await change(`${root}/${name}`);
-      theirs = await site.dump(root);
-    };
-    if (!isOneRun) await act();
-    const { code, stderr } = await (isOneRun ? site.run(words, { beforeCommit: act }) : site.run([...words, ...base]));
-    expect([code, stderr]).toEqual([1, expect.stringContaining(`CHANGED  ${root}/${name} ${what}`)]);
-    expect(await site.dump(root)).toEqual(theirs);
-  }
-});
+])(
+  '`apply` writes nothing if %s %s after the diff, in the same run or since --base',
+  { tags: 'slow' },
+  async (name, what, change) => {
+    const directory = await site.files({ a: '2', b: '2', new: '2' });
+    for (const isOneRun of [true, false]) {
+      const root = await site.tree({ a: '1', b: '1', old: '1' });
+      const words = ['apply', directory, root, '--prune'];
+      const base = ['--base', String((await site.run([...words, '--dry-run', '--json'])).lines().at(-1)?.zxid)];
+      let theirs: unknown;
+      const act = async (): Promise<void> => {
+        await change(`${root}/${name}`);
+        theirs = await site.dump(root);
+      };
+      if (!isOneRun) await act();
+      const { code, stderr } = await (isOneRun
+        ? site.run(words, { beforeCommit: act })
+        : site.run([...words, ...base]));
+      expect([code, stderr]).toEqual([1, expect.stringContaining(`CHANGED  ${root}/${name} ${what}`)]);
+      expect(await site.dump(root)).toEqual(theirs);
+    }
+  },
+);
 
 test.each([
   ['was set', (path: string) => site.client.set(path, 'theirs'), { c: 'theirs' }],

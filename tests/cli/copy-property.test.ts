@@ -1,3 +1,4 @@
+// @module-tag slow
 // `cp`, `mv` and `export | import` must give a tree that behaves like the original, or must name
 // the difference in an error or a note.
 import { writeFile } from 'node:fs/promises';

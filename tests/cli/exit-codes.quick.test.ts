@@ -45,7 +45,7 @@ describe.each([['lock'], ['elect'], ['watch', '--count', '1']])('`%s`', (name, .
     expect(await entriesOf(path)).toEqual([]);
   }
 
-  test('exits with the code of its program', () => expectExit('exit 7', 7));
+  test('exits with the code of its program', { tags: 'slow' }, () => expectExit('exit 7', 7));
 
   test.each([
     ['exit 0', 0],
@@ -99,13 +99,17 @@ test.each([
   ['lock', undefined, 1, /HOLD_LOST.* was lost \(/],
   ['lock', 'exec sleep 60', 1, /^holding.*\nHOLD_LOST.* the command was killed/],
   ['elect', '[ -e "$0" ] && exit 7; echo >"$0"; exec sleep 60', 7, /^elected[^]*rejoining the election/],
-])('`%s` with the program `%s` exits with %i after it loses its entry', async (name, script, code, printed) => {
-  const path = site.newPath();
-  const command = start([name, path], script);
-  await (name === 'elect' ? command.hasWritten('\n') : command.hasPrinted('fencing token'));
-  await site.client.delete(`${path}/${(await entriesOf(path))[0]}`);
-  expect(await command.ended).toMatchObject({ code, stderr: expect.stringMatching(printed) as string });
-});
+])(
+  '`%s` with the program `%s` exits with %i after it loses its entry',
+  { tags: 'slow' },
+  async (name, script, code, printed) => {
+    const path = site.newPath();
+    const command = start([name, path], script);
+    await (name === 'elect' ? command.hasWritten('\n') : command.hasPrinted('fencing token'));
+    await site.client.delete(`${path}/${(await entriesOf(path))[0]}`);
+    expect(await command.ended).toMatchObject({ code, stderr: expect.stringMatching(printed) as string });
+  },
+);
 
 test('`elect` does not rejoin the election if it is interrupted and then deposed', { tags: 'slow' }, async () => {
   const path = site.newPath();

@@ -16,7 +16,7 @@ const run = (...words: string[]) => zkl([...words, '--endpoints', cluster.endpoi
 const open = (name: string, timeoutMs: number) =>
   cluster.client({ name, timeoutMs: PATIENCE_MS }).session({ timeoutMs });
 
-test('`locks` shows who blocks a lock, with names escaped, and `sessions end` frees it', async () => {
+test('`locks` shows who blocks a lock, with names escaped, and `sessions end` frees it', { tags: 'slow' }, async () => {
   const [ann, bob] = [await open('ann\u001b[2J\u202e', 4_000), await open('bob', 120_000)];
   const id = `0x${ann.id.toString(16)}`;
   const held = await new Lock(ann, '/locks/a').acquire();

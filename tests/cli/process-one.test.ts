@@ -1,3 +1,4 @@
+// @module-tag slow
 // Tests `zkl` as process 1 of a container, which must reap orphans and handle signals itself.
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';

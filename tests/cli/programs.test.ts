@@ -43,31 +43,35 @@ test('npm start takes --size, and refuses other arguments', async () => {
   await rm(join(folder, '.zkl'), { recursive: true });
 });
 
-test('`npm start` without a terminal serves until SIGTERM, and keeps its data for the next start', async () => {
-  const first = start();
-  child = first.child;
-  const endpoints = (await first.line(/^endpoints (.+)$/))[1]!.split(',');
-  expect(endpoints).toHaveLength(3);
-  const consoleUrl = (await first.line(/^web console: (.+)$/))[1]!;
-  expect(await (await fetch(consoleUrl)).text()).toContain('<title>zkl console</title>');
-  await first.line(/serving until SIGTERM/);
-  {
-    await using client = createClient({ endpoints });
-    await client.register.write('kept');
-  }
+test(
+  '`npm start` without a terminal serves until SIGTERM, and keeps its data for the next start',
+  { tags: 'slow' },
+  async () => {
+    const first = start();
+    child = first.child;
+    const endpoints = (await first.line(/^endpoints (.+)$/))[1]!.split(',');
+    expect(endpoints).toHaveLength(3);
+    const consoleUrl = (await first.line(/^web console: (.+)$/))[1]!;
+    expect(await (await fetch(consoleUrl)).text()).toContain('<title>zkl console</title>');
+    await first.line(/serving until SIGTERM/);
+    {
+      await using client = createClient({ endpoints });
+      await client.register.write('kept');
+    }
 
-  // A second `npm start` uses the running cluster, and does not stop it when it exits.
-  const second = start();
-  await second.line(/the servers are already running/);
-  await second.line(/serving until SIGTERM/);
-  second.child.kill('SIGTERM');
-  expect((await once(second.child, 'exit'))[0]).toBe(0);
-  const read = await zkl(['read', '--json', '--folder', join(folder, '.zkl')]);
-  expect(read.json()).toEqual([expect.objectContaining({ value: 'kept' })]);
+    // A second `npm start` uses the running cluster, and does not stop it when it exits.
+    const second = start();
+    await second.line(/the servers are already running/);
+    await second.line(/serving until SIGTERM/);
+    second.child.kill('SIGTERM');
+    expect((await once(second.child, 'exit'))[0]).toBe(0);
+    const read = await zkl(['read', '--json', '--folder', join(folder, '.zkl')]);
+    expect(read.json()).toEqual([expect.objectContaining({ value: 'kept' })]);
 
-  first.child.kill('SIGTERM');
-  expect((await once(first.child, 'exit'))[0]).toBe(0);
-  expect(first.lines.at(-1)).toBe('stopped server 1, 2, 3; the data is kept in ./.zkl');
-  await using cluster = await openProcessCluster(join(folder, '.zkl'));
-  expect((await cluster.status()).map(({ process }) => process)).toEqual(['stopped', 'stopped', 'stopped']);
-});
+    first.child.kill('SIGTERM');
+    expect((await once(first.child, 'exit'))[0]).toBe(0);
+    expect(first.lines.at(-1)).toBe('stopped server 1, 2, 3; the data is kept in ./.zkl');
+    await using cluster = await openProcessCluster(join(folder, '.zkl'));
+    expect((await cluster.status()).map(({ process }) => process)).toEqual(['stopped', 'stopped', 'stopped']);
+  },
+);

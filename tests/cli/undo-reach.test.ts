@@ -1,3 +1,4 @@
+// @module-tag slow
 import { cp, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DoubleBarrier, LeaderElection, withLock } from '@zkl/client-sdk';

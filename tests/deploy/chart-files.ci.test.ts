@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Checks the files that are made from the chart: the manifests, the package and the alerts. */
 import { appendFileSync, cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Tests `zkl kubernetes secrets` against a fake API server, with crashes and overlapping runs. */
 import { createHash, createPrivateKey, X509Certificate } from 'node:crypto';
 import { readdirSync } from 'node:fs';

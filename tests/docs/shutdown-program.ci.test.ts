@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Runs the worker of docs/shutdown.md as a real process, and sends it real signals. */
 import { withLock } from '@zkl/client-sdk';
 import { expect, test } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag slow
 /**
  * One process attacks a server while a normal client reads and writes. Every call of that client
  * must get a response. The server must not exit, log an internal error, exceed its bounds on

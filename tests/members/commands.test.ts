@@ -1,3 +1,4 @@
+// @module-tag slow
 import { expect, test } from 'vitest';
 import { temporaryFolder, zkl } from '../cli/run-zkl.js';
 

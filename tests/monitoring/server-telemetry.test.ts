@@ -1,3 +1,4 @@
+// @module-tag slow
 import { createServer } from '@zkl/server';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';

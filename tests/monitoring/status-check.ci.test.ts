@@ -51,7 +51,7 @@ it('`members` keeps problems off its standard output, and asks for them only wit
   });
 });
 
-it('`status` keeps problems out of a pipe, unless it has --check', async () => {
+it('`status` keeps problems out of a pipe, unless it has --check', { tags: 'slow' }, async () => {
   await using cleanup = new Cleanup();
   const cluster = await planCluster(cleanup, 3);
   await cluster.serve([1, 2]);
@@ -94,37 +94,41 @@ it('a server at its limit on connections is not taken for a cluster without a le
   expect(json.json().slice(0, 2)).toMatchObject([{ serving: false }, { problems: [{ name: 'ZklClientLimited' }] }]);
 });
 
-it('`--check` notes refused credentials, and the longest wait for a lock that the caller may read', async () => {
-  await using cleanup = new Cleanup();
-  const { baseUrl } = await startGuarded(cleanup, { initialClusterState: 'unanimous' });
-  const withToken = (token: string) => cleanup.use(createClient({ endpoints: [baseUrl], credentials: { token } }));
-  const sessions = [await withToken(tokenOf('ops')).session(), await withToken(tokenOf('ops')).session()];
-  // The consumers of two queues wait first, and in opposite orders.
-  for (const [at, path] of ['/mails', '/sms'].entries()) {
-    for (const [count, session] of [sessions[at]!, sessions[1 - at]!].entries()) {
-      new Queue(session, path).take().catch(() => undefined);
-      await until(async () => (await session.exists(`${path}/takers`))?.numChildren === count + 1);
+it(
+  '`--check` notes refused credentials, and the longest wait for a lock that the caller may read',
+  { tags: 'slow' },
+  async () => {
+    await using cleanup = new Cleanup();
+    const { baseUrl } = await startGuarded(cleanup, { initialClusterState: 'unanimous' });
+    const withToken = (token: string) => cleanup.use(createClient({ endpoints: [baseUrl], credentials: { token } }));
+    const sessions = [await withToken(tokenOf('ops')).session(), await withToken(tokenOf('ops')).session()];
+    // The consumers of two queues wait first, and in opposite orders.
+    for (const [at, path] of ['/mails', '/sms'].entries()) {
+      for (const [count, session] of [sessions[at]!, sessions[1 - at]!].entries()) {
+        new Queue(session, path).take().catch(() => undefined);
+        await until(async () => (await session.exists(`${path}/takers`))?.numChildren === count + 1);
+      }
     }
-  }
-  await new Lock(sessions[0]!, '/top/report').acquire();
-  new Lock(sessions[1]!, '/top/report').acquire().catch(() => undefined);
-  await expect(withToken('x'.repeat(43)).get('/')).rejects.toMatchObject({ code: 'CREDENTIALS_REFUSED' });
+    await new Lock(sessions[0]!, '/top/report').acquire();
+    new Lock(sessions[1]!, '/top/report').acquire().catch(() => undefined);
+    await expect(withToken('x'.repeat(43)).get('/')).rejects.toMatchObject({ code: 'CREDENTIALS_REFUSED' });
 
-  const client = withToken(tokenOf('ops'));
-  await expect
-    .poll(() => readDataFacts(client, 10_000, {}))
-    .toMatchObject({ longestWait: { path: '/top/report' }, deadlocks: [] });
-  const check = ['status', '--check', '--endpoints', baseUrl];
-  const checkAs = async (name: string, ...more: string[]) =>
-    zkl([...check, '--token-file', await fileWith(cleanup, tokenOf(name)), ...more]);
-  const [ops, monitor] = await Promise.all([checkAs('ops'), checkAs('monitor')]);
-  expect(ops.stderr).toMatch(/longest wait for a lock is [\d.]+ s, at \/top\/report, which has 1 waiter\n/);
-  expect(ops.stderr).toMatch(/server 1 has refused credentials .* ago from 127\.0\.0\.1\n/);
-  expect(ops.stdout).not.toMatch(/longest wait|refused credentials|ZklDeadlock/);
-  expect(monitor.stdout + monitor.stderr).not.toContain('/top');
-  const passing = await checkAs('ops', '--ignore', Object.keys(PROBLEMS).join());
-  expect(passing).toMatchObject({ code: 0, stderr: '' });
-});
+    const client = withToken(tokenOf('ops'));
+    await expect
+      .poll(() => readDataFacts(client, 10_000, {}))
+      .toMatchObject({ longestWait: { path: '/top/report' }, deadlocks: [] });
+    const check = ['status', '--check', '--endpoints', baseUrl];
+    const checkAs = async (name: string, ...more: string[]) =>
+      zkl([...check, '--token-file', await fileWith(cleanup, tokenOf(name)), ...more]);
+    const [ops, monitor] = await Promise.all([checkAs('ops'), checkAs('monitor')]);
+    expect(ops.stderr).toMatch(/longest wait for a lock is [\d.]+ s, at \/top\/report, which has 1 waiter\n/);
+    expect(ops.stderr).toMatch(/server 1 has refused credentials .* ago from 127\.0\.0\.1\n/);
+    expect(ops.stdout).not.toMatch(/longest wait|refused credentials|ZklDeadlock/);
+    expect(monitor.stdout + monitor.stderr).not.toContain('/top');
+    const passing = await checkAs('ops', '--ignore', Object.keys(PROBLEMS).join());
+    expect(passing).toMatchObject({ code: 0, stderr: '' });
+  },
+);
 
 it('a remedy names the cluster of a variable, except in the lines that scripts read', async () => {
   await using cleanup = new Cleanup();

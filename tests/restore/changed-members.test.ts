@@ -1,3 +1,4 @@
+// @module-tag slow
 // Backups and restores of a cluster whose members have changed.
 import { backupSource, saveBackup } from '@zkl/client-sdk/backup';
 import { restoreServer } from '@zkl/server';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // Tests what the clients of a cluster see when it is restored.
 import {
   acquireLease,

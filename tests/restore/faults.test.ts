@@ -1,3 +1,4 @@
+// @module-tag slow
 // Tests restores that are refused or interrupted.
 import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

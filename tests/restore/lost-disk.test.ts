@@ -1,3 +1,4 @@
+// @module-tag slow
 // Tests that a cluster without a majority waits for a restore instead of serving older data.
 import { setTimeout as delay } from 'node:timers/promises';
 import { expect, it } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag slow
 import { expect, test } from 'vitest';
 import { failure } from '../sdk/support.js';
 import { Cleanup } from '../support/cleanup.js';

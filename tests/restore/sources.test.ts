@@ -57,15 +57,19 @@ describe.concurrent('a restore', () => {
   it.for([
     { size: 1, level: 2 },
     { size: 2, level: 3 },
-  ])('a restore from feature level 2 into a cluster of $size has level $level', async ({ size, level }, { expect }) => {
-    await using cleanup = new Cleanup();
-    const site = await Site.of(cleanup, size);
-    const { server } = await startGuarded(cleanup, { dataFolder: site.path('old'), dependencies: { levelMax: 2 } });
-    await server.stop();
-    expect(await site.restore(1, site.path('old'))).toMatchObject({ level });
-    await site.serve(site.ids);
-    expect(await site.list()).toEqual(['/top']);
-  });
+  ])(
+    'a restore from feature level 2 into a cluster of $size has level $level',
+    { tags: 'slow' },
+    async ({ size, level }, { expect }) => {
+      await using cleanup = new Cleanup();
+      const site = await Site.of(cleanup, size);
+      const { server } = await startGuarded(cleanup, { dataFolder: site.path('old'), dependencies: { levelMax: 2 } });
+      await server.stop();
+      expect(await site.restore(1, site.path('old'))).toMatchObject({ level });
+      await site.serve(site.ids);
+      expect(await site.list()).toEqual(['/top']);
+    },
+  );
 
   it('a restore from feature level 7 keeps the level and the ACLs, from a log and from a snapshot', async ({
     expect,
@@ -91,6 +95,7 @@ describe.concurrent('a restore', () => {
 
   it.for(['followFolder', 'dataFolder'])(
     'a restore from a %s can stop at a zxid or a time',
+    { tags: 'slow' },
     async (kind, { expect }) => {
       await using cleanup = new Cleanup();
       const site = await Site.of(cleanup, 1, { limits: { snapshotEveryBytes: 65_536 } });
@@ -143,40 +148,42 @@ describe.concurrent('a restore', () => {
     },
   );
 
-  it('a restore from a directory takes the newest backup, and picks an epoch above all that it finds', async ({
-    expect,
-  }) => {
-    await using cleanup = new Cleanup();
-    const site = await Site.of(cleanup, 1);
-    await mkdir(site.path('backups/lost+found'), { recursive: true });
-    await site.serve([1]);
-    const older = await site.backup('backups/z.zklb');
-    await site.wipe([1]);
-    const first = await site.restore(1, older);
-    expect(first.warnings).toEqual([expect.stringContaining('--after-epoch')]);
-    await site.serve([1]);
-    const newer = await site.create('/a').then(() => site.backup('backups/a.zklb'));
-    await site.wipe([1]);
-    expect((await site.restore(1, older)).epoch).toBeGreaterThan(first.epoch + 65_536);
-    const last = await site.restore(1, site.path('backups'), { afterEpoch: 2_000_000_000 });
-    expect(last).toMatchObject({ source: { path: newer }, warnings: [expect.stringContaining('53 bits')] });
-    await site.serve([1]);
-    await using client = site.client();
-    const session = await client.session();
-    const { stat } = await session.create('/mine', null, { mode: 'ephemeral' });
-    expect(stat.czxid >> 32n).toBeGreaterThan(2_000_065_536n);
-    await session.close();
-    expect(await site.list()).toEqual(['/a']);
+  it(
+    'a restore from a directory takes the newest backup, and picks an epoch above all that it finds',
+    { tags: 'slow' },
+    async ({ expect }) => {
+      await using cleanup = new Cleanup();
+      const site = await Site.of(cleanup, 1);
+      await mkdir(site.path('backups/lost+found'), { recursive: true });
+      await site.serve([1]);
+      const older = await site.backup('backups/z.zklb');
+      await site.wipe([1]);
+      const first = await site.restore(1, older);
+      expect(first.warnings).toEqual([expect.stringContaining('--after-epoch')]);
+      await site.serve([1]);
+      const newer = await site.create('/a').then(() => site.backup('backups/a.zklb'));
+      await site.wipe([1]);
+      expect((await site.restore(1, older)).epoch).toBeGreaterThan(first.epoch + 65_536);
+      const last = await site.restore(1, site.path('backups'), { afterEpoch: 2_000_000_000 });
+      expect(last).toMatchObject({ source: { path: newer }, warnings: [expect.stringContaining('53 bits')] });
+      await site.serve([1]);
+      await using client = site.client();
+      const session = await client.session();
+      const { stat } = await session.create('/mine', null, { mode: 'ephemeral' });
+      expect(stat.czxid >> 32n).toBeGreaterThan(2_000_065_536n);
+      await session.close();
+      expect(await site.list()).toEqual(['/a']);
 
-    await site.wipe([1]);
-    await site.serve([1]);
-    await site.backup('backups/begun-anew.zklb');
-    await rm(newer);
-    await expect(site.restore(1, site.path('backups'))).rejects.toThrow(`does not continue ${older}`);
-    await site.kill();
-    expect((await site.restore(1, older)).warnings).toEqual(first.warnings);
-    expect((await site.restore(1, older)).warnings).toEqual([]);
-  });
+      await site.wipe([1]);
+      await site.serve([1]);
+      await site.backup('backups/begun-anew.zklb');
+      await rm(newer);
+      await expect(site.restore(1, site.path('backups'))).rejects.toThrow(`does not continue ${older}`);
+      await site.kill();
+      expect((await site.restore(1, older)).warnings).toEqual(first.warnings);
+      expect((await site.restore(1, older)).warnings).toEqual([]);
+    },
+  );
 
   it('a restore ends hundreds of sessions, and still records the original cluster UUID when it is repeated in place', async ({
     expect,

@@ -1,3 +1,4 @@
+// @module-tag slow
 import { createClient } from '@zkl/client-sdk';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { failOver } from './faults/failover.js';

@@ -82,7 +82,7 @@ describe('onlyOne()', () => {
     expect(settled.filter((value) => value !== undefined)).toEqual([1, 2]);
   });
 
-  it('an onlyOne() job runs again after `quietMs`, even if the last claim still exists', async () => {
+  it('an onlyOne() job runs again after `quietMs`, even if the last claim still exists', { tags: 'slow' }, async () => {
     await claim(clients[0]!, '/only-one/slow', { keepMs: 600_000 });
     const jobs = clients.map((client) => onlyOne(client, 'slow', { quietMs: 200 }, () => 'ran'));
     const all = (): Promise<unknown[]> => Promise.all(jobs.map((job) => job()));

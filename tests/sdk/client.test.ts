@@ -105,7 +105,7 @@ describe('a client of three real servers', () => {
     },
   );
 
-  it('calls can be aborted, and can time out', async () => {
+  it('calls can be aborted, and can time out', { tags: 'slow' }, async () => {
     await client.create('/abort', '0');
     const controller = new AbortController();
     const setting = failure(client.set('/abort', '1', { signal: controller.signal }));

@@ -1,3 +1,4 @@
+// @module-tag slow
 // Each refused write voids the writes in flight behind it, which the client must then resend.
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo } from 'node:net';

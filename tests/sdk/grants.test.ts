@@ -180,7 +180,7 @@ it.each(Object.entries(RECIPES))(
   },
 );
 
-it('a recipe reports a missing parent znode that lies above the granted path', async () => {
+it('a recipe reports a missing parent znode that lies above the granted path', { tags: 'slow' }, async () => {
   await cluster.setRights({ paths: ['/teams/shop'] });
   await using client = cluster.client('frames');
   const calls = [withLock(client, '/teams/shop/lock', () => undefined), claim(client, '/teams/shop/job')];

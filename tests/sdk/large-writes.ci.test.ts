@@ -1,3 +1,4 @@
+// @module-tag slow
 import { createClient } from '@zkl/client-sdk';
 import { describe, expect, it } from 'vitest';
 import { Cluster } from '../support/cluster.js';

@@ -100,7 +100,7 @@ describe('lockHolder returns the data and the token of', () => {
     expect(await lockHolder(reader, path)).toBeUndefined();
   });
 
-  it("a partition's owner, until its handler has finished in a shutdown", async () => {
+  it("a partition's owner, until its handler has finished in a shutdown", { tags: 'slow' }, async () => {
     const [old, next] = [cluster.client({ drainTimeoutMs: NEVER_MS }), cluster.client()];
     const saved = withResolvers<void>();
     const tokens: bigint[] = [];

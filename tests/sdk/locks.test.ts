@@ -151,7 +151,7 @@ describe("manual deletion of a recipe's znodes", () => {
     },
   );
 
-  it('runOnce does not record a job as done if its lock was deleted while it ran', async () => {
+  it('runOnce does not record a job as done if its lock was deleted while it ran', { tags: 'slow' }, async () => {
     const lost = runOnce(a, 'taken', 1, () => client.deleteRecursive('/run-once/taken'));
     await expect(lost).rejects.toThrow();
     expect((await runOnce(b, 'taken', 1, () => 'again')).ran).toBe(true);
@@ -295,28 +295,32 @@ it(
 );
 
 describe('withLock', () => {
-  it('withLock holds the lock while the function runs, and uses one session for all calls of a client', async () => {
-    await using own = createClient({ endpoints: cluster.endpoints });
-    const owners = new Set<bigint>();
-    let inside = 0;
-    const results = await Promise.all(
-      Array.from({ length: 8 }, (_, i) =>
-        withLock(own, `/with/${i % 2}`, async ({ signal, token }) => {
-          inside += 1;
-          expect(inside).toBeLessThanOrEqual(2);
-          for (const name of await childrenOf(`/with/${i % 2}`)) {
-            const stat = await client.exists(`/with/${i % 2}/${name}`);
-            if (stat !== undefined) owners.add(stat.ephemeralOwner);
-          }
-          inside -= 1;
-          return [i, signal.aborted, typeof token] as const;
-        }),
-      ),
-    );
-    expect(results).toEqual(results.map((_, i) => [i, false, 'bigint']));
-    expect(owners.size).toBe(1);
-    expect(await new Lock(a, '/with/0').tryAcquire()).toBeDefined();
-  });
+  it(
+    'withLock holds the lock while the function runs, and uses one session for all calls of a client',
+    { tags: 'slow' },
+    async () => {
+      await using own = createClient({ endpoints: cluster.endpoints });
+      const owners = new Set<bigint>();
+      let inside = 0;
+      const results = await Promise.all(
+        Array.from({ length: 8 }, (_, i) =>
+          withLock(own, `/with/${i % 2}`, async ({ signal, token }) => {
+            inside += 1;
+            expect(inside).toBeLessThanOrEqual(2);
+            for (const name of await childrenOf(`/with/${i % 2}`)) {
+              const stat = await client.exists(`/with/${i % 2}/${name}`);
+              if (stat !== undefined) owners.add(stat.ephemeralOwner);
+            }
+            inside -= 1;
+            return [i, signal.aborted, typeof token] as const;
+          }),
+        ),
+      );
+      expect(results).toEqual(results.map((_, i) => [i, false, 'bigint']));
+      expect(owners.size).toBe(1);
+      expect(await new Lock(a, '/with/0').tryAcquire()).toBeDefined();
+    },
+  );
 
   it('withLock releases the lock if the function throws, and stops waiting on a timeout or an abort', async () => {
     const failing = withLock(client, '/with/failing', () => {
@@ -359,7 +363,7 @@ describe('withLock', () => {
 });
 
 describe('the cost of withLock', () => {
-  it('is at most 40 promises for a free lock', async () => {
+  it('is at most 40 promises for a free lock', { tags: 'slow' }, async () => {
     const counts: number[] = [];
     // The servers run in this process too, so only the async context of a call counts.
     const calls = new AsyncLocalStorage<{ promises: number }>();
@@ -393,7 +397,7 @@ describe('the cost of withLock', () => {
   });
 });
 
-it('withLock does not overtake earlier calls that waited for the session to open', async () => {
+it('withLock does not overtake earlier calls that waited for the session to open', { tags: 'slow' }, async () => {
   for (let ticks = 0; ticks < 10; ticks += 1) {
     const order: string[] = [];
     let late: Promise<unknown> | undefined;

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Compares expressions with `cron`, the package that computes the times of `@nestjs/schedule`. */
 import { CronTime } from 'cron';
 import { expect, it } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag slow
 import { createClient, type HistoryChange, type NodeClientOptions, type WatchEvent } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { connect } from 'node:net';

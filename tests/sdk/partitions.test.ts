@@ -228,7 +228,7 @@ describe('a partition worker', () => {
     },
   );
 
-  it('a partition worker finishes when its client is closed', async () => {
+  it('a partition worker finishes when its client is closed', { tags: 'slow' }, async () => {
     await using group = new TestWorkers('/closed');
     const own = cluster.client();
     const worker = group.start(own, 2);

@@ -304,7 +304,7 @@ describe('barriers', () => {
     expect(await barrier.lift()).toBe(false);
   });
 
-  it('a double barrier lets all members enter together and leave together', async () => {
+  it('a double barrier lets all members enter together and leave together', { tags: 'slow' }, async () => {
     const barriers = [a, b, c].map((session) => new DoubleBarrier(session, '/double', 3));
     let inside = 0;
     let left = 0;
@@ -322,7 +322,7 @@ describe('barriers', () => {
 });
 
 describe('shared values', () => {
-  it('a counter sums the concurrent additions of all clients', async () => {
+  it('a counter sums the concurrent additions of all clients', { tags: 'slow' }, async () => {
     const counters = [a, b, c].map((session) => new Counter(session, '/counter'));
     expect(await counters[0]!.get()).toBe(0n);
     await Promise.all(counters.flatMap((counter) => Array.from({ length: 5 }, () => counter.add(2))));
@@ -343,32 +343,36 @@ describe('shared values', () => {
 });
 
 describe('a queue', () => {
-  it('a queue delivers each item once and in order, and redelivers items that were not acknowledged', async () => {
-    for (const text of ['1', '2', '3']) await enqueue(client, '/queue', text);
-    const queues = [new Queue(a, '/queue'), new Queue(b, '/queue')];
-    const one = await queues[0]!.take();
-    const two = await queues[1]!.take();
-    expect([one.text(), two.text()]).toEqual(['1', '2']);
-    await one.acknowledge();
-    await two.release();
-    const again = await queues[0]!.take();
-    expect(again.text()).toBe('2');
-    expect(again.token).toBeGreaterThan(two.token);
-    // A consumer's session ends before it acknowledges its item.
-    await a.close();
-    expect(await failure(again.acknowledge())).toMatchObject({ code: 'SESSION_EXPIRED' });
-    const third = await queues[1]!.take();
-    expect(third.text()).toBe('2');
-    await third.acknowledge();
-    await (await queues[1]!.take()).acknowledge();
-    const waiting = queues[1]!.take();
-    await until(async () => (await childrenOf('/queue/takers')) === 1);
-    await new Queue(c, '/queue').put('4');
-    const last = await waiting;
-    expect(last.text()).toBe('4');
-    await last.acknowledge();
-    expect(await childrenOf('/queue/items')).toBe(0);
-  });
+  it(
+    'a queue delivers each item once and in order, and redelivers items that were not acknowledged',
+    { tags: 'slow' },
+    async () => {
+      for (const text of ['1', '2', '3']) await enqueue(client, '/queue', text);
+      const queues = [new Queue(a, '/queue'), new Queue(b, '/queue')];
+      const one = await queues[0]!.take();
+      const two = await queues[1]!.take();
+      expect([one.text(), two.text()]).toEqual(['1', '2']);
+      await one.acknowledge();
+      await two.release();
+      const again = await queues[0]!.take();
+      expect(again.text()).toBe('2');
+      expect(again.token).toBeGreaterThan(two.token);
+      // A consumer's session ends before it acknowledges its item.
+      await a.close();
+      expect(await failure(again.acknowledge())).toMatchObject({ code: 'SESSION_EXPIRED' });
+      const third = await queues[1]!.take();
+      expect(third.text()).toBe('2');
+      await third.acknowledge();
+      await (await queues[1]!.take()).acknowledge();
+      const waiting = queues[1]!.take();
+      await until(async () => (await childrenOf('/queue/takers')) === 1);
+      await new Queue(c, '/queue').put('4');
+      const last = await waiting;
+      expect(last.text()).toBe('4');
+      await last.acknowledge();
+      expect(await childrenOf('/queue/items')).toBe(0);
+    },
+  );
 });
 
 describe('membership and service discovery', () => {

@@ -137,7 +137,7 @@ it.each(['idle', 'running'])('the next runner cannot see an instance that droppe
   await untilNames('');
 });
 
-it('the time at which a job returned does not move with a lost connection', async () => {
+it('the time at which a job returned does not move with a lost connection', { tags: 'slow' }, async () => {
   const [proxy, client] = [await fixture.proxy(), fixture.client()];
   const jobs = scheduleEach(fixture.client({ endpoints: [proxy.address] }), 'tenants', {}, vi.fn());
   jobs.set([{ name: 'a', cron }]);

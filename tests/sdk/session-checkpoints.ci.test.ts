@@ -1,3 +1,4 @@
+// @module-tag slow
 import { expect, it } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { startCluster } from '../support/cluster.js';

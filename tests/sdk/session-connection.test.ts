@@ -149,10 +149,14 @@ async function countRoundTrips(path: string, roundMs: number): Promise<number> {
   return await withLock(client, path, () => rounds);
 }
 
-it.for(['exist', 'are missing'])('a first lock takes five round trips if its ancestors %s', async (ancestors) => {
-  if (ancestors === 'exist') await observedClient().client.create('/exist');
-  let count = Infinity;
-  for (let roundMs = 20; count > 5 && roundMs < 1_000; roundMs *= 2)
-    count = await countRoundTrips(ancestors === 'exist' ? '/exist/lock' : `/missing-${roundMs}/a/lock`, roundMs);
-  expect(count).toBe(5);
-});
+it.for(['exist', 'are missing'])(
+  'a first lock takes five round trips if its ancestors %s',
+  { tags: 'slow' },
+  async (ancestors) => {
+    if (ancestors === 'exist') await observedClient().client.create('/exist');
+    let count = Infinity;
+    for (let roundMs = 20; count > 5 && roundMs < 1_000; roundMs *= 2)
+      count = await countRoundTrips(ancestors === 'exist' ? '/exist/lock' : `/missing-${roundMs}/a/lock`, roundMs);
+    expect(count).toBe(5);
+  },
+);

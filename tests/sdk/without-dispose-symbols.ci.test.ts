@@ -1,3 +1,4 @@
+// @module-tag slow
 import { expect, onTestFinished, test, vi } from 'vitest';
 
 test('the recipes work without Symbol.dispose and Symbol.asyncDispose, as in Jest on Node.js 20', async () => {

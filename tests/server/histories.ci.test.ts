@@ -1,3 +1,4 @@
+// @module-tag slow
 import { cp, rm } from 'node:fs/promises';
 import { createClient } from '@zkl/client-sdk';
 import type { LogStore } from '@zkl/consensus';

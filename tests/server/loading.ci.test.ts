@@ -1,3 +1,4 @@
+// @module-tag slow
 // A running follower discards its znodes before it loads a snapshot from the leader. These tests
 // hold that load open, and try what could read the tree meanwhile.
 import { randomUUID } from 'node:crypto';

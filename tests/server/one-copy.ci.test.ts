@@ -1,3 +1,4 @@
+// @module-tag slow
 // The small version of `npm run bench -- memory`. It counts the bytes of live buffers, which unlike
 // resident memory do not depend on the machine.
 import { setFlagsFromString } from 'node:v8';

@@ -73,7 +73,7 @@ describe.each(Object.entries(TRANSPORTS).slice(0, sample(3, Infinity)))('%s', (n
     };
   };
 
-  it('every ZnodeService procedure works', async () => {
+  it('every ZnodeService procedure works', { tags: 'slow' }, async () => {
     const { znodes } = clients();
     const created = await znodes.create({ path: root, data: bytes('one') });
     expect(created).toMatchObject({
@@ -177,7 +177,7 @@ describe.each(Object.entries(TRANSPORTS).slice(0, sample(3, Infinity)))('%s', (n
     expect(await failureOf(znodes.create(stale))).toMatchObject({ detail: { code: 'STALE_REQUEST' } });
   });
 
-  it('an invalid request fails with a typed error', async () => {
+  it('an invalid request fails with a typed error', { tags: 'slow' }, async () => {
     const { znodes, register } = clients();
     expect(await failureOf(znodes.get({ path: `${root}/absent` }))).toMatchObject({
       code: Code.NotFound,

@@ -1,3 +1,4 @@
+// @module-tag slow
 // With `initialClusterState: auto`, an empty server that has met its cluster starts no second one.
 import { describe, expect, test } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';

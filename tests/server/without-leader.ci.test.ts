@@ -1,3 +1,4 @@
+// @module-tag slow
 import { Code, createClient } from '@connectrpc/connect';
 import { WatchScope, WatchService } from '@zkl/protocol';
 import { expect, test } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** The backup's rows, and the checks that the tables are complete. The other rows run nightly. */
 import { EventEmitter } from 'node:events';
 import * as sdk from '@zkl/client-sdk';

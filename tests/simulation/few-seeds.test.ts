@@ -1,3 +1,4 @@
+// @module-tag slow
 import { test } from 'vitest';
 import { ADAPTERS } from './adapters.js';
 import { simulateNewSeeds } from './new-seeds.js';

@@ -1,3 +1,4 @@
+// @module-tag slow
 import assert from 'node:assert/strict';
 import { simulate } from '@zkl/testing/simulation';
 import { runOnce, withLock, type Session } from '@zkl/client-sdk';

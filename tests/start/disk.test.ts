@@ -1,3 +1,4 @@
+// @module-tag slow
 // Tests of a server process whose disk fails or fills up. They need bash and unshare.
 import { open, rm } from 'node:fs/promises';
 import { join } from 'node:path';

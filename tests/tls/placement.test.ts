@@ -1,3 +1,4 @@
+// @module-tag slow
 // Tests of which server a TLS client uses. Each move costs a handshake, so clients that make few
 // calls ("light" clients) stay on followers.
 import { connect, type LookupFunction, type Socket } from 'node:net';

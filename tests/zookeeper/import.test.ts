@@ -1,3 +1,4 @@
+// @module-tag slow
 import { readdir, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { firstSeed } from '@zkl/dev-tools/seeds';

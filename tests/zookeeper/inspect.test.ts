@@ -1,3 +1,4 @@
+// @module-tag slow
 import { createClient } from '@zkl/client-sdk';
 import { Inspector } from '@zkl/client-sdk/inspect';
 import { CREATE_FLAGS, requests } from '@zkl/zookeeper/testing';

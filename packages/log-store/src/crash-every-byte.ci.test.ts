@@ -1,3 +1,4 @@
+// @module-tag slow
 /**
  * Records the disk operations of a log store and simulates a power loss at each of them, and within
  * each write after every byte and with each sector missing. Writes that are in flight together are

@@ -94,6 +94,7 @@ describe('a log that ends early', () => {
   /** Cuts off the last non-empty segment at every byte, by shortening the file or by zeroing it. */
   it.each((['cut', 'zeroed'] as const).slice(0, sample(1, Infinity)))(
     'is recovered when it is %s at any byte, and loses only the torn tail',
+    { tags: 'slow' },
     async (how) => {
       const device = new MemoryDisk();
       const before = await fillDirectory(device);

@@ -179,7 +179,7 @@ describe('a server that cannot start', () => {
     });
   });
 
-  it('leaves a data folder alone that another server has open', async () => {
+  it('leaves a data folder alone that another server has open', { tags: 'slow' }, async () => {
     const first = await start();
     const failed = await codeOf(start());
     expect(failed).toMatchObject({ code: 'DATA_FOLDER_IN_USE', exitCode: 2 });

@@ -85,19 +85,23 @@ it.each<Partial<RestoreServerOptions>>([
   expect([Math.floor(epoch / 65_536), warnings]).toEqual([9, []]);
 });
 
-it('makes this server the only voter of several members, also when it is repeated in place', async () => {
-  const { members } = await twoMembers();
-  await restore({ members });
-  const { epoch, ...report } = await restore({ members, from: dataFolder, afterEpoch: 0 });
-  const warnings = [expect.stringContaining(members[2])];
-  expect(report).toMatchObject({ level: LEVEL_OF_MEMBERS, parentHistory: OLD_UUID, warnings });
-  expect(await readStoppedFolder(dataFolder)).toMatchObject({
-    hardState: { currentEpoch: epoch },
-    memberLists: [{ zxid: { epoch, counter: 0 }, list: { voters: [[1]], members: [{ id: 1 }, { id: 2 }] } }],
-  });
-  const refusal = { code: 'DATA_FOLDER_FOREIGN', message: expect.stringContaining('--server-id 1 ') as unknown };
-  await expect(restore({ members, serverId: 2 })).rejects.toMatchObject(refusal);
-});
+it(
+  'makes this server the only voter of several members, also when it is repeated in place',
+  { tags: 'slow' },
+  async () => {
+    const { members } = await twoMembers();
+    await restore({ members });
+    const { epoch, ...report } = await restore({ members, from: dataFolder, afterEpoch: 0 });
+    const warnings = [expect.stringContaining(members[2])];
+    expect(report).toMatchObject({ level: LEVEL_OF_MEMBERS, parentHistory: OLD_UUID, warnings });
+    expect(await readStoppedFolder(dataFolder)).toMatchObject({
+      hardState: { currentEpoch: epoch },
+      memberLists: [{ zxid: { epoch, counter: 0 }, list: { voters: [[1]], members: [{ id: 1 }, { id: 2 }] } }],
+    });
+    const refusal = { code: 'DATA_FOLDER_FOREIGN', message: expect.stringContaining('--server-id 1 ') as unknown };
+    await expect(restore({ members, serverId: 2 })).rejects.toMatchObject(refusal);
+  },
+);
 
 it('needs `members` for a server that joined, and then gives it a finished member list', async () => {
   const { members } = await twoMembers();

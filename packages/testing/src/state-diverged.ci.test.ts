@@ -1,3 +1,4 @@
+// @module-tag slow
 // @module-tag stepped-clock
 import type { Block, ServerId, StateMachine } from '@zkl/consensus';
 import type { LogFields, Logger } from '@zkl/server';

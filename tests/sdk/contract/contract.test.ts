@@ -193,7 +193,7 @@ describe('a closing client', () => {
     await until(async () => (await heldPaths(holder)).length === 1);
   });
 
-  it('removes the entry of a lease whose release has overtaken its waiting call', async () => {
+  it('removes the entry of a lease whose release has overtaken its waiting call', { tags: 'slow' }, async () => {
     const [client, holder] = [fixture.client({ attemptTimeoutMs: 100_000 }), fixture.client()];
     await startBlocked(fixture, locked, holder);
     const { clusterAccess } = internalsOf(client).caller!;
@@ -323,7 +323,7 @@ describe('an object with only the methods of the declared type', () => {
       },
     );
 
-    it('loses no attempt of a scheduled job to a shutdown', async () => {
+    it('loses no attempt of a scheduled job to a shutdown', { tags: 'slow' }, async () => {
       const [client, jobs] = [fixture.client({ drainTimeoutMs: 1 }), new Schedules(fixture.client())];
       const stop = ({ signal }: { signal: AbortSignal }) => client.close().then(() => until(() => signal.aborted));
       await schedule(wrap(client), 'a', RARELY, stop).ready;

@@ -13,8 +13,12 @@ it.each([
   ['double-barrier', 'enter'],
   ['double-barrier', 'leave'],
   ['queue', 'put'],
-] as const)('%s, %s: the waiter continues only when its watches have caught up', async (name, way) => {
-  await using fixture = await Fixture.create(cluster.endpoints);
-  const ways = HANDOVER_TABLE[name] as Readonly<Record<string, Handover>>;
-  await checkHandover(fixture, ways[way]!, 'waiting receiver', 'data');
-});
+] as const)(
+  '%s, %s: the waiter continues only when its watches have caught up',
+  { tags: 'slow' },
+  async (name, way) => {
+    await using fixture = await Fixture.create(cluster.endpoints);
+    const ways = HANDOVER_TABLE[name] as Readonly<Record<string, Handover>>;
+    await checkHandover(fixture, ways[way]!, 'waiting receiver', 'data');
+  },
+);

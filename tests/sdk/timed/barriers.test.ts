@@ -57,7 +57,7 @@ it('a raise stays persistent if a wrapper of create has another default mode', a
   expect(await admin.exists('/gate')).toBeDefined();
 });
 
-it('a raise has the TTL that a wrapper of create enforces', async ({ admin }) => {
+it('a raise has the TTL that a wrapper of create enforces', { tags: 'slow' }, async ({ admin }) => {
   const create = admin.create.bind(admin);
   vi.spyOn(admin, 'create').mockImplementation((path, data, options) =>
     create(path, data, { ...options, mode: 'ttl', ttlMs: 5000 }),
@@ -78,7 +78,7 @@ it('a barrier and a group have the data that a wrapper of create supplies', asyn
   expect((await admin.get('/builds')).text()).toBe('host-1');
 });
 
-it('a raise does not keep a znode of a lock if a wrapper of create adds data', async ({ admin }) => {
+it('a raise does not keep a znode of a lock if a wrapper of create adds data', { tags: 'slow' }, async ({ admin }) => {
   await withLock(admin, '/deploy/lock', () => undefined);
   const create = admin.create.bind(admin);
   vi.spyOn(admin, 'create').mockImplementation((path, _, options) => create(path, 'host-1', options));

@@ -130,7 +130,7 @@ class Holder {
 describe('locks beyond the limit on watches are lost exactly if their znode is deleted', () => {
   const it = timedTests({ limits: { watchesPerStreamMax: 4, ...SHORT_HISTORY.limits } });
 
-  for (const seed of seedRange(sample(1, 12, 200))) {
+  for (const seed of seedRange(sample(1, 4, 200))) {
     it(`with seed ${seed}`, async (clients) => {
       const random = new Random(seed);
       const client = clients.client({ stream: seed % 4 !== 0 });

@@ -119,7 +119,7 @@ describe('locks beyond the limit on watches', () => {
     expect(await rounds(2)).toEqual({ znodesRead: 0, watches: 0, queries: 0 });
   });
 
-  it('notice a deletion before their first round', async (clients) => {
+  it('notice a deletion before their first round', { tags: 'slow' }, async (clients) => {
     const { session, rounds } = await hold(clients);
     const late = await new Lock(session, '/elsewhere').acquire();
     await sleep(100);
@@ -127,14 +127,18 @@ describe('locks beyond the limit on watches', () => {
     expect(late.signal.aborted).toBe(true);
   });
 
-  it('notice the deletion of a later lock outside the common parent of the earlier ones', async (clients) => {
-    const { session, rounds } = await hold(clients);
-    await rounds(2, () => clients.admin.put('/rooms/busy', ''));
-    const late = await new Lock(session, '/elsewhere').acquire();
-    await rounds(2);
-    await rounds(1, () => clients.admin.deleteRecursive('/elsewhere'));
-    expect(late.signal.aborted).toBe(true);
-  });
+  it(
+    'notice the deletion of a later lock outside the common parent of the earlier ones',
+    { tags: 'slow' },
+    async (clients) => {
+      const { session, rounds } = await hold(clients);
+      await rounds(2, () => clients.admin.put('/rooms/busy', ''));
+      const late = await new Lock(session, '/elsewhere').acquire();
+      await rounds(2);
+      await rounds(1, () => clients.admin.deleteRecursive('/elsewhere'));
+      expect(late.signal.aborted).toBe(true);
+    },
+  );
 
   it(
     'are all read, and ever fewer events are requested, while their subtree has many deletions',
@@ -152,7 +156,7 @@ describe('locks beyond the limit on watches', () => {
     },
   );
 
-  it('ask only once for the deletions in a subtree that the caller may not read', async (clients) => {
+  it('ask only once for the deletions in a subtree that the caller may not read', { tags: 'slow' }, async (clients) => {
     const { rounds, lost } = await hold(clients);
     vi.spyOn(ZklWatch.prototype, 'steps').mockImplementation(() => {
       throw refusal('NO_AUTH');
@@ -174,22 +178,26 @@ describe('locks beyond the limit on watches', () => {
   });
 
   for (const stream of [true, false]) {
-    it(`stay held, and notice a deletion, while their client closes (stream: ${stream})`, async (clients) => {
-      const { admin } = clients;
-      const client = clients.client({ stream, drainTimeoutMs: 60_000 });
-      const saved = withResolvers<void>();
-      const outcomes = Promise.allSettled(
-        Array.from({ length: COUNT }, (_, index) => withLock(client, roomOf(index), () => saved.promise)),
-      );
-      await sleep(2.5 * ROUND_MS);
-      const closing = client.close();
-      await Promise.all([admin.put('/rooms/busy', ''), sleep(ROUND_MS)]);
-      await Promise.all([admin.deleteRecursive(roomOf(LAST)), sleep(ROUND_MS)]);
-      saved.resolve();
-      const lost = (await outcomes).flatMap(({ status }, index) => (status === 'rejected' ? [index] : []));
-      expect(lost).toEqual([LAST]);
-      await closing;
-    });
+    it(
+      `stay held, and notice a deletion, while their client closes (stream: ${stream})`,
+      { tags: 'slow' },
+      async (clients) => {
+        const { admin } = clients;
+        const client = clients.client({ stream, drainTimeoutMs: 60_000 });
+        const saved = withResolvers<void>();
+        const outcomes = Promise.allSettled(
+          Array.from({ length: COUNT }, (_, index) => withLock(client, roomOf(index), () => saved.promise)),
+        );
+        await sleep(2.5 * ROUND_MS);
+        const closing = client.close();
+        await Promise.all([admin.put('/rooms/busy', ''), sleep(ROUND_MS)]);
+        await Promise.all([admin.deleteRecursive(roomOf(LAST)), sleep(ROUND_MS)]);
+        saved.resolve();
+        const lost = (await outcomes).flatMap(({ status }, index) => (status === 'rejected' ? [index] : []));
+        expect(lost).toEqual([LAST]);
+        await closing;
+      },
+    );
   }
 
   it('get their watches in one round when there is space, and then notice a deletion at once', async (clients) => {

@@ -37,17 +37,21 @@ it('a worker ignores an invalid assignment, and partitions that it does not list
   expect([owned.size, group.calls.length, logged('invalid_data')]).toEqual([1, 1, 3]);
 });
 
-it('a partition that fails three times is given up, for longer after each relapse', async ({ admin, sessions }) => {
-  await using group = new TestWorkers('/group');
-  const times: number[] = [];
-  const handler = () => (times.push(performance.now()), fail());
-  group.start(admin, 2);
-  await settle();
-  group.start(admin, 2, { ...FAILING, handler });
-  await sleep(1_100);
-  const gaps = times.slice(1).map((ms, at) => Math.round((ms - times[at]!) / 10) * 10);
-  expect([gaps, sessions.length]).toEqual([[10, 10, 300, 10, 10, 600, 10, 10], 2]);
-});
+it(
+  'a partition that fails three times is given up, for longer after each relapse',
+  { tags: 'slow' },
+  async ({ admin, sessions }) => {
+    await using group = new TestWorkers('/group');
+    const times: number[] = [];
+    const handler = () => (times.push(performance.now()), fail());
+    group.start(admin, 2);
+    await settle();
+    group.start(admin, 2, { ...FAILING, handler });
+    await sleep(1_100);
+    const gaps = times.slice(1).map((ms, at) => Math.round((ms - times[at]!) / 10) * 10);
+    expect([gaps, sessions.length]).toEqual([[10, 10, 300, 10, 10, 600, 10, 10], 2]);
+  },
+);
 
 it('a handler that fails only after long work keeps its partition', async ({ admin }) => {
   await using group = new TestWorkers('/group');

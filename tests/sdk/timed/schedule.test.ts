@@ -177,14 +177,18 @@ describe('an instance of a job', () => {
     [refusal('UNAVAILABLE', true), 6_000, 2],
     [refusal('NO_AUTH'), 100, 2],
   ] as const) {
-    it(`whose result gets ${error.code} for ${forMs} ms makes ${callCount} calls`, async (clients) => {
-      const { admin, sessions, logged } = clients;
-      const { work } = await start(admin, { sessionTimeoutMs: 5_000 });
-      work.mockImplementationOnce(() => void setTimeout(refuseCommits(sessions[0]!, error), forMs));
-      await runNow(admin);
-      await sleep(forMs + 2_000);
-      expect([work.mock.calls.length, logged('job_failed')]).toEqual([callCount, callCount - 1]);
-    });
+    it(
+      `whose result gets ${error.code} for ${forMs} ms makes ${callCount} calls`,
+      { tags: 'slow' },
+      async (clients) => {
+        const { admin, sessions, logged } = clients;
+        const { work } = await start(admin, { sessionTimeoutMs: 5_000 });
+        work.mockImplementationOnce(() => void setTimeout(refuseCommits(sessions[0]!, error), forMs));
+        await runNow(admin);
+        await sleep(forMs + 2_000);
+        expect([work.mock.calls.length, logged('job_failed')]).toEqual([callCount, callCount - 1]);
+      },
+    );
   }
 
   for (const isTakenOver of [false, true]) {

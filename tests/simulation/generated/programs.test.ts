@@ -1,3 +1,4 @@
+// @module-tag slow
 import { sample } from '@zkl/dev-tools/sample';
 import { expect, test } from 'vitest';
 import { findBroken, THIS_SDK } from './scenario.js';

@@ -29,7 +29,7 @@ async function runAcrossKills(command: readonly string[]): Promise<string> {
   return (await program.finish()).lines.join(', ');
 }
 
-test.skipIf(!hasCurator)("Curator's recipes work while each server is killed in turn", async () => {
+test.skipIf(!hasCurator)("Curator's recipes work while each server is killed in turn", { tags: 'slow' }, async () => {
   const java = ['java', ...JAVA_FLAGS, '-cp', CURATOR_CLASS_PATH];
   expect(await runAcrossKills([...java, sourceOf('CuratorRecipes.java'), servers])).toBe(
     'ready, contended mutex, held mutex, read-write lock, leader latch, leader selector, cache, shared count, ' +
@@ -52,7 +52,7 @@ async function converse(program: Program, dialogue: Record<string, string>): Pro
   }
 }
 
-test.skipIf(!hasZooKeeper)("ZooKeeper's zkCli shell works against zkl", async () => {
+test.skipIf(!hasZooKeeper)("ZooKeeper's zkCli shell works against zkl", { tags: 'slow' }, async () => {
   await using processes = new Cleanup();
   const program = startProgram(processes, [...zkCli(), '-server', servers]);
   await program.printed('state:SyncConnected');

@@ -1,3 +1,4 @@
+// @module-tag slow
 // Sends the same requests to a real ZooKeeper 3.8.0 and to zkl, and compares errors, bodies, stats
 // and events.
 import { existsSync } from 'node:fs';

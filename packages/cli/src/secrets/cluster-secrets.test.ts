@@ -50,7 +50,7 @@ it.each(['secrets', 'secrets/ca', 'link/ca'])('refuses to keep the authority in 
   expect(readdirSync(options.folder)).toEqual([]);
 });
 
-it('renews the certificate alone, with its own names or with new ones', async () => {
+it('renews the certificate alone, with its own names or with new ones', { tags: 'slow' }, async () => {
   const files = await writeClusterSecrets(options);
   const [before, names] = [contentOf(options.folder), await namesNow()];
   await renewClusterCertificate({ ...options, names: [] });

@@ -687,7 +687,7 @@ describe('the register', () => {
   });
 });
 
-it('is connected as it is told', async () => {
+it('is connected as it is told', { tags: 'slow' }, async () => {
   const dialled: string[] = [];
   await using own = createClient({
     endpoints: cluster.endpoints,

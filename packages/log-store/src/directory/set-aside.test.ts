@@ -138,19 +138,23 @@ describe('setting data aside', () => {
     expectEmpty(await openAndRead(device), 'after the start');
   });
 
-  it('with a damage reason leaves an empty store that reports the damage until it is repaired', async () => {
-    const { points } = await pointsOfSettingAside('it has to be repaired first');
-    for (const [at, { device, isNoted }] of points.entries()) {
-      if (!isNoted) continue;
-      const copy = device.fork({});
-      copy.crash(seeded(firstSeed() + at));
-      const { recovered, store } = await openAndRead(copy);
-      expect(recovered, `at ${at}`).toMatchObject({ lastZxid: ZXID_ZERO, damage: 'it has to be repaired first' });
-      await store.write({ blocks: new BlockMaker().several(1), repaired: true });
-      await store.close();
-      expect((await openAndRead(copy)).recovered.damage, `at ${at}`).toBeUndefined();
-    }
-  });
+  it(
+    'with a damage reason leaves an empty store that reports the damage until it is repaired',
+    { tags: 'slow' },
+    async () => {
+      const { points } = await pointsOfSettingAside('it has to be repaired first');
+      for (const [at, { device, isNoted }] of points.entries()) {
+        if (!isNoted) continue;
+        const copy = device.fork({});
+        copy.crash(seeded(firstSeed() + at));
+        const { recovered, store } = await openAndRead(copy);
+        expect(recovered, `at ${at}`).toMatchObject({ lastZxid: ZXID_ZERO, damage: 'it has to be repaired first' });
+        await store.write({ blocks: new BlockMaker().several(1), repaired: true });
+        await store.close();
+        expect((await openAndRead(copy)).recovered.damage, `at ${at}`).toBeUndefined();
+      }
+    },
+  );
 
   it('looks like damage to an older release, at every step until it is complete', async () => {
     const { points } = await pointsOfSettingAside();

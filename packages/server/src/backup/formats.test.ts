@@ -30,16 +30,20 @@ describe('format 1', () => {
   it.each([
     ['a backup', BACKUP, readBackup],
     ['a log', LOG, readLog],
-  ] as const)('refuses %s with a flipped bit in any byte, and names the place', async (_, bytes, read) => {
-    const stepAt = (at: number) => (at < sample(256, Infinity) ? 1 : 7);
-    for (let at = 0; at < bytes.length; at += stepAt(at)) {
-      const flipped = Buffer.from(bytes);
-      flipped[at]! ^= 1 << (at % 8);
-      const told = await read(flipped).then(() => 'whole', String);
-      const [, from, to] = /damaged in bytes (\d+) to (\d+)/.exec(told) ?? [];
-      expect(Number(from) <= at && at <= Number(to), `byte ${at}: ${told}`).toBe(true);
-    }
-  });
+  ] as const)(
+    'refuses %s with a flipped bit in any byte, and names the place',
+    { tags: 'slow' },
+    async (_, bytes, read) => {
+      const stepAt = (at: number) => (at < sample(256, Infinity) ? 1 : 7);
+      for (let at = 0; at < bytes.length; at += stepAt(at)) {
+        const flipped = Buffer.from(bytes);
+        flipped[at]! ^= 1 << (at % 8);
+        const told = await read(flipped).then(() => 'whole', String);
+        const [, from, to] = /damaged in bytes (\d+) to (\d+)/.exec(told) ?? [];
+        expect(Number(from) <= at && at <= Number(to), `byte ${at}: ${told}`).toBe(true);
+      }
+    },
+  );
 
   it('refuses a backup that is cut off, or has more behind its end', async () => {
     const cuts = Array.from({ length: BACKUP.length >> 4 }, (_, index) => BACKUP.subarray(0, -16 * index || -1));

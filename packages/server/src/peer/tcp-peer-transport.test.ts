@@ -293,7 +293,7 @@ describe('two processes of one id', () => {
 });
 
 describe('a running transport', () => {
-  it('measures round trips', async () => {
+  it('measures round trips', { tags: 'slow' }, async () => {
     const cluster = await open([1, 2]);
     // On loopback a pong can arrive before the stepped clock advances, so let time pass in between.
     cluster.get(1).transport.on('ping', () => queueMicrotask(() => vi.advanceTimersByTime(5)));

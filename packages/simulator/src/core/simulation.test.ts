@@ -1,3 +1,4 @@
+// @module-tag slow
 import { firstSeed } from '@zkl/dev-tools/seeds';
 import { expect, it } from 'vitest';
 import { describeAgain } from '../shared/report.js';
@@ -13,27 +14,23 @@ testLevel(CORE_LEVEL, {
   operationsMin: 1,
 });
 
-it(
-  'the consensus core keeps every safety property while members change, in every kind of change',
-  { tags: 'slow' },
-  () => {
-    const { failures, counts } = runMany({ from: firstSeed(), seeds: 100, members: true });
-    const failed = failures.map(
-      ({ seed, failure }) => `${failure?.message ?? ''}; again: ${describeAgain('core', seed, { members: true })}`,
-    );
-    expect(failed).toEqual([]);
-    const kinds = [
-      'jointList',
-      'change:committed',
-      'transfer:transferred',
-      'rejoined',
-      'restored',
-      'scaled',
-      'staleCopy',
-    ];
-    expect(kinds.filter((kind) => !counts.has(kind))).toEqual([]);
-  },
-);
+it('the consensus core keeps every safety property while members change, in every kind of change', () => {
+  const { failures, counts } = runMany({ from: firstSeed(), seeds: 100, members: true });
+  const failed = failures.map(
+    ({ seed, failure }) => `${failure?.message ?? ''}; again: ${describeAgain('core', seed, { members: true })}`,
+  );
+  expect(failed).toEqual([]);
+  const kinds = [
+    'jointList',
+    'change:committed',
+    'transfer:transferred',
+    'rejoined',
+    'restored',
+    'scaled',
+    'staleCopy',
+  ];
+  expect(kinds.filter((kind) => !counts.has(kind))).toEqual([]);
+});
 
 it('the simulator never wipes a disk that a pending member list needs for its quorum', () => {
   expect(runMany({ from: 1_033_893, seeds: 1, members: true }).failures).toEqual([]);

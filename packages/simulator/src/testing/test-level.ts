@@ -24,23 +24,19 @@ export function testLevel<S extends CommonSettings, R extends Run<S>, O extends 
 ): void {
   const seedsMin = sample(seeds);
   describe(`the simulation at the ${level.name} level`, () => {
-    it(
-      'the simulator gives the same trace for the same seed, and a different trace for another seed',
-      { tags: 'slow' },
-      async () => {
-        const hashes = new Set<string>();
-        for (const seed of twice) {
-          const [first, second] = [await runSeed(level, seed), await runSeed(level, seed)];
-          expect(second.traceHash).toBe(first.traceHash);
-          expect(second.events).toBe(first.events);
-          expect(second.history).toEqual(first.history);
-          hashes.add(first.traceHash);
-        }
-        expect(hashes.size).toBe(twice.length);
-      },
-    );
+    it('the simulator gives the same trace for the same seed, and a different trace for another seed', async () => {
+      const hashes = new Set<string>();
+      for (const seed of twice) {
+        const [first, second] = [await runSeed(level, seed), await runSeed(level, seed)];
+        expect(second.traceHash).toBe(first.traceHash);
+        expect(second.events).toBe(first.events);
+        expect(second.history).toEqual(first.history);
+        hashes.add(first.traceHash);
+      }
+      expect(hashes.size).toBe(twice.length);
+    });
 
-    it('simulated clusters keep every safety property on random seeds', { tags: 'slow' }, async () => {
+    it('simulated clusters keep every safety property on random seeds', async () => {
       const missing = new Set(reached);
       let [done, blocksLeft, operationsLeft] = [0, committedMin * seedsMin, operationsMin * seedsMin];
       const totals = await runMany(level, {

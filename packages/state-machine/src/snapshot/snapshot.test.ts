@@ -122,7 +122,7 @@ describe('a snapshot', () => {
     expect(dump(copy)).toEqual(dump(feeder.machine));
   });
 
-  it('a snapshot splits values of the maximum size into chunks of at most 256 KiB', async () => {
+  it('a snapshot splits values of the maximum size into chunks of at most 256 KiB', { tags: 'slow' }, async () => {
     const feeder = new Feeder();
     for (let i = 0; i < 3; i++) feeder.create(`/large${i}`, 'x'.repeat(DEFAULT_LIMITS.valueBytesMax));
     const chunks = Array.from(feeder.machine.snapshot(), (chunk) => chunk.slice());

@@ -1,3 +1,4 @@
+// @module-tag slow
 import assert from 'node:assert/strict';
 import { schedule, Schedules, type ScheduleOptions } from '@zkl/client-sdk';
 import { expect, onTestFinished, test, vi } from 'vitest';

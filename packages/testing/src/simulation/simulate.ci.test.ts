@@ -73,7 +73,7 @@ describe('finds', () => {
     await expect(whole).rejects.toThrow(/lost update\n[^]* read\(\) -> 0\n[^]*throws: lost update$/);
   });
 
-  test('a write to the cluster that is repeated after an unknown outcome', async () => {
+  test('a write to the cluster that is repeated after an unknown outcome', { tags: 'slow' }, async () => {
     const scenario: Scenario = async (sim) => {
       let id = 0;
       await sim.cluster.client().create('/items');

@@ -1,3 +1,4 @@
+// @module-tag slow
 // Damages each byte of small files. The import must never succeed with fewer writes in silence.
 import { ZXID_ZERO } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';

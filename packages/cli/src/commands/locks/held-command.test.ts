@@ -36,19 +36,23 @@ test(
 test.each([
   ['an interruption', { value: 130 }],
   ['the loss of the lock', { reason: { code: 'HOLD_LOST' } }],
-])('%s before the start ends the command, and the lock is released', { tags: 'signals' }, async (cause, outcome) => {
-  const output = new Output({
-    json: false,
-    colors: false,
-    streams: { out: new PassThrough(), error: new PassThrough() },
-  });
-  const signalOf = (name: string) => (cause.includes(name) ? AbortSignal.abort() : new AbortController().signal);
-  const context = { output, connection: new Connection({ timeoutMs: 1 }), signal: signalOf('interruption') };
-  const release = vi.fn(() => new Promise<void>((resolve) => setImmediate(resolve)));
-  const running = runHeld(context, ['sleep', '600'], { token: 1n, signal: signalOf('loss'), release });
-  expect(await Promise.allSettled([running])).toMatchObject([outcome]);
-  expect(release).toHaveResolved();
-});
+])(
+  '%s before the start ends the command, and the lock is released',
+  { tags: ['signals', 'slow'] },
+  async (cause, outcome) => {
+    const output = new Output({
+      json: false,
+      colors: false,
+      streams: { out: new PassThrough(), error: new PassThrough() },
+    });
+    const signalOf = (name: string) => (cause.includes(name) ? AbortSignal.abort() : new AbortController().signal);
+    const context = { output, connection: new Connection({ timeoutMs: 1 }), signal: signalOf('interruption') };
+    const release = vi.fn(() => new Promise<void>((resolve) => setImmediate(resolve)));
+    const running = runHeld(context, ['sleep', '600'], { token: 1n, signal: signalOf('loss'), release });
+    expect(await Promise.allSettled([running])).toMatchObject([outcome]);
+    expect(release).toHaveResolved();
+  },
+);
 
 test(
   'a command that succeeds fails the run if the loss is noticed only after its exit',

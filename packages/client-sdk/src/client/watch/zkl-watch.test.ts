@@ -46,7 +46,7 @@ describe.each([
     expect(cluster.stream.received).toEqual(['watch /a']);
   });
 
-  it('pauses an unread watch, which then buffers nothing more', async () => {
+  it('pauses an unread watch, which then buffers nothing more', { tags: 'slow' }, async () => {
     const { cluster, watch, controller, burst } = await start(bufferMax, data);
     burst(20);
     await cluster.reply(DONE);

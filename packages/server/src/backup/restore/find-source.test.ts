@@ -65,19 +65,23 @@ describe('a data directory', () => {
     await expect(read(zxid(4))).rejects.toMatchObject({ code: 'CONFIGURATION' });
   });
 
-  it.each([0, 2])('with a log after write %i restores the states that it has, by zxid or time', async (installedAt) => {
-    await write(LOG, { installedAt, snapshotAt: 4 });
-    for (const [length, by] of [
-      [2, zxid],
-      [3, minute],
-      [6, minute],
-    ] as const) {
-      const { state, isUntilIdle } = await read(by(length));
-      expect([state.digest, isUntilIdle]).toEqual([LOG.stateAt(length).digest, length === 6]);
-    }
-    expect((await read()).state.digest).toBe(LOG.stateAt().digest);
-    for (const until of [zxid(installedAt / 2), minute(0.5)]) await expect(read(until)).rejects.toThrow('as old as');
-  });
+  it.each([0, 2])(
+    'with a log after write %i restores the states that it has, by zxid or time',
+    { tags: 'slow' },
+    async (installedAt) => {
+      await write(LOG, { installedAt, snapshotAt: 4 });
+      for (const [length, by] of [
+        [2, zxid],
+        [3, minute],
+        [6, minute],
+      ] as const) {
+        const { state, isUntilIdle } = await read(by(length));
+        expect([state.digest, isUntilIdle]).toEqual([LOG.stateAt(length).digest, length === 6]);
+      }
+      expect((await read()).state.digest).toBe(LOG.stateAt().digest);
+      for (const until of [zxid(installedAt / 2), minute(0.5)]) await expect(read(until)).rejects.toThrow('as old as');
+    },
+  );
 
   it('takes the UUID from its log if it has no note of it', async () => {
     await write(new TestLog().add([NAMING]));

@@ -152,7 +152,7 @@ describe('a snapshot transfer', () => {
     await expect(send(cluster, source, abort.signal)).rejects.toMatchObject({ code: 'SNAPSHOT_ABORTED' });
   });
 
-  it('is given up when the receiver takes nothing in', async () => {
+  it('is given up when the receiver takes nothing in', { tags: 'slow' }, async () => {
     const { cluster, to } = await start({ snapshotStallMs: 300 });
     let stop = (): void => undefined;
     to.install = () => new Promise((_, reject) => (stop = () => reject(new Error('over'))));
@@ -160,7 +160,7 @@ describe('a snapshot transfer', () => {
     stop();
   });
 
-  it('is given up when nothing comes from the sender', async () => {
+  it('is given up when nothing comes from the sender', { tags: 'slow' }, async () => {
     const { cluster, to } = await start({ snapshotStallMs: 300 });
     const errors: unknown[] = [];
     to.install = async (chunks) => {

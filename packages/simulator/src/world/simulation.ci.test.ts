@@ -1,4 +1,3 @@
-// @module-tag slow
 import { expect, it } from 'vitest';
 import { describeAgain } from '../shared/report.js';
 import { testLevel } from '../testing/test-level.js';
