@@ -35,8 +35,9 @@ it('each gets every event once, also of a transaction, and advances with a progr
   await send([1], 5, ['/a/x', '/a/y']);
   await send([1], 6);
   await send([1], 7, []);
-  expectAll('/a/4', '/a/x', '/a/y', '/a/6');
   expect(watches.map(({ zxid }) => zxid)).toEqual(watches.map(() => zxidOf(7)));
+  await send([1], 8);
+  expectAll('/a/4', '/a/x', '/a/y', '/a/6', '/a/8');
 });
 
 it('each gets a reset', async () => {
