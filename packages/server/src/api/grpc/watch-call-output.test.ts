@@ -60,6 +60,13 @@ it('copies no large run or batch, and keeps the order', () => {
   expect(Buffer.concat(writes).equals(Buffer.concat(frames))).toBe(true);
 });
 
+it('charges a large batch to the turn', () => {
+  const { calls, emit } = waitingCalls(3, { turnBytes: 50_000 });
+  emit(30_000);
+  nextTurn();
+  expect(calls.map(({ writes }) => writes.length)).toEqual([1, 1, 0]);
+});
+
 it('leaves joining to a transport that converts frames, and charges its higher cost', () => {
   const { calls, emit } = waitingCalls(3, { turnBytes: 100_000 }, { joinsFrames: true, sendCost: 4 });
   for (let run = 0; run < 50; run++) emit(100);

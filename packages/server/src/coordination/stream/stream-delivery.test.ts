@@ -198,6 +198,26 @@ it('answers a stream that holds references beyond the limit', async () => {
   expect((await nextTurn())[1]).toBe('1: /a, node');
 });
 
+it('gives events to a stream that holds few references, although others hold too many', async () => {
+  await start();
+  const { delivery } = server.coordination.streams;
+  delivery.addReferences(delivery.limits.referencesMax);
+  server.create('/a');
+  server.create('/b');
+  expect((await received())[0]).toBe('1: /a, 1: /b');
+});
+
+it('remembers the events of each write until the queue is empty', async () => {
+  await start();
+  const { delivery } = server.coordination.streams;
+  delivery.wait(() => undefined);
+  for (const counter of [1, 2, 2]) delivery.onMatched(counter, 100, 100);
+  const bytes = () => [1, 2].map((counter) => delivery.watchedBytesOf(counter));
+  expect(bytes()).toEqual([100, 200]);
+  await nextTurn();
+  expect(bytes()).toEqual([0, 0]);
+});
+
 it('counts messages without events in the backlog', async () => {
   await start({ backlogBytesMax: 200 });
   clients[1]!.send({ kind: 'watch', watch: { id: 2, path: '/none', scope: 'node', progressIntervalMs: 100 } });
@@ -331,10 +351,13 @@ describe('while the backlog grows', () => {
 
   it('no response waits beyond the end of the leadership', async () => {
     await congest();
-    const isDone = writers['another server'](set('/w'));
+    const done = vi.fn();
+    server.fromPeer('forward', set('/w'), done);
     await received();
     server.become('following');
-    expect(isDone()).toBe(true);
+    expect(done).toHaveBeenCalledOnce();
+    for (let turn = 0; turn < 5; turn++) await nextTurn();
+    expect(done).toHaveBeenCalledOnce();
   });
 });
 
