@@ -1,3 +1,4 @@
+// @module-tag slow
 // Tests the raise to feature level 2, which release 0.2 makes only for an enforced policy.
 import { rm } from 'node:fs/promises';
 import { createClient } from '@connectrpc/connect';

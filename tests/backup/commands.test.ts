@@ -1,3 +1,4 @@
+// @module-tag slow
 // Tests `zkl backup` against three server processes.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -61,7 +62,7 @@ it('`backup save` writes to a pipe, and fails if the pipe closes or the disk is 
   expect(await inShell(`"$@" save - --server ${leaderId} | head -c 4`)).toMatchObject({ code: 1, stdout: 'ZKLB' });
 });
 
-it('a backup restarts on another server if its source is killed', { tags: 'slow' }, async () => {
+it('a backup restarts on another server if its source is killed', async () => {
   const { leaderId } = await client.cluster.members();
   const asked = leaderId === 1 ? 2 : 1;
   const file = join(folder, 'a.zklb');
@@ -78,7 +79,7 @@ it('a backup restarts on another server if its source is killed', { tags: 'slow'
   await cluster.serve([asked], ...SLOW);
 });
 
-it('`backup follow` leaves no gap when it, the followers or the leader are killed', { tags: 'slow' }, async () => {
+it('`backup follow` leaves no gap when it, the followers or the leader are killed', async () => {
   const words = [...backup, 'follow', folder, '--json'];
   const written = new Map<string, bigint>();
   const write = async (value: string) =>

@@ -1,3 +1,4 @@
+// @module-tag slow
 // @module-tag posix
 // Tests how the commands that run a program report its end. They run in this process, which is much
 // cheaper than starting `zkl`, and lets mutation testing reach them.
@@ -45,19 +46,19 @@ describe.each([['lock'], ['elect'], ['watch', '--count', '1']])('`%s`', (name, .
     expect(await entriesOf(path)).toEqual([]);
   }
 
-  test('exits with the code of its program', { tags: 'slow' }, () => expectExit('exit 7', 7));
+  test('exits with the code of its program', () => expectExit('exit 7', 7));
 
   test.each([
     ['exit 0', 0],
     ['kill -TERM $$', 143],
-  ])('with a program that ends by `%s` exits with %i', { tags: 'slow' }, expectExit);
+  ])('with a program that ends by `%s` exits with %i', expectExit);
 
-  test('exits with 1 if the program cannot be started', { tags: 'slow' }, async () => {
+  test('exits with 1 if the program cannot be started', async () => {
     const { code, stderr } = await site.run([name, await site.tree({}), '--', `${site.directory}/missing`]);
     expect([code, stderr]).toEqual([1, expect.stringContaining('COMMAND_NOT_STARTED')]);
   });
 
-  test('passes an interruption on to the program', { tags: 'slow' }, async () => {
+  test('passes an interruption on to the program', async () => {
     const command = start([name, await site.tree({})], 'echo >"$0"; exec sleep 60');
     await command.hasWritten('\n');
     // This is the code if a closed standard output makes `zkl` exit now.
@@ -66,7 +67,7 @@ describe.each([['lock'], ['elect'], ['watch', '--count', '1']])('`%s`', (name, .
   });
 });
 
-describe('`lock`', { tags: 'slow' }, () => {
+describe('`lock`', () => {
   test.each([
     [['--wait', '0'], 1, /LOCK_TAKEN.* is taken/],
     [['--wait', '20ms', '-E', '9'], 9, /LOCK_TAKEN.* timed out/],
@@ -99,19 +100,15 @@ test.each([
   ['lock', undefined, 1, /HOLD_LOST.* was lost \(/],
   ['lock', 'exec sleep 60', 1, /^holding.*\nHOLD_LOST.* the command was killed/],
   ['elect', '[ -e "$0" ] && exit 7; echo >"$0"; exec sleep 60', 7, /^elected[^]*rejoining the election/],
-])(
-  '`%s` with the program `%s` exits with %i after it loses its entry',
-  { tags: 'slow' },
-  async (name, script, code, printed) => {
-    const path = site.newPath();
-    const command = start([name, path], script);
-    await (name === 'elect' ? command.hasWritten('\n') : command.hasPrinted('fencing token'));
-    await site.client.delete(`${path}/${(await entriesOf(path))[0]}`);
-    expect(await command.ended).toMatchObject({ code, stderr: expect.stringMatching(printed) as string });
-  },
-);
+])('`%s` with the program `%s` exits with %i after it loses its entry', async (name, script, code, printed) => {
+  const path = site.newPath();
+  const command = start([name, path], script);
+  await (name === 'elect' ? command.hasWritten('\n') : command.hasPrinted('fencing token'));
+  await site.client.delete(`${path}/${(await entriesOf(path))[0]}`);
+  expect(await command.ended).toMatchObject({ code, stderr: expect.stringMatching(printed) as string });
+});
 
-test('`elect` does not rejoin the election if it is interrupted and then deposed', { tags: 'slow' }, async () => {
+test('`elect` does not rejoin the election if it is interrupted and then deposed', async () => {
   const path = site.newPath();
   const command = start(['elect', path], `trap 'echo ignored >"$0"' INT; echo >"$0"; while :; do sleep 1; done`);
   await command.hasWritten('\n');
@@ -122,7 +119,7 @@ test('`elect` does not rejoin the election if it is interrupted and then deposed
   expect([code, stderr]).toEqual([1, expect.stringMatching(/^elected.*\nHOLD_LOST/)]);
 });
 
-describe('`watch`', { tags: 'slow' }, () => {
+describe('`watch`', () => {
   test.each([
     ['text', 'a', '1 0 1'],
     ['a zero byte', '\0', '0 0 1'],
@@ -148,7 +145,7 @@ describe('`watch`', { tags: 'slow' }, () => {
   });
 });
 
-describe('`schedule`', { tags: 'slow' }, () => {
+describe('`schedule`', () => {
   const job = (path = site.newPath()) => ['schedule', 'job', '--path', path, '--cron', '0 0 29 2 *'];
 
   test.each([
@@ -177,7 +174,7 @@ describe('`schedule`', { tags: 'slow' }, () => {
   });
 });
 
-describe('in a shell, whose session stays open,', { tags: 'slow' }, () => {
+describe('in a shell, whose session stays open,', () => {
   async function runScript(...lines: string[]): Promise<string> {
     const stdout = new PassThrough();
     const environment = { stdin: new PassThrough().end(lines.join('\n')), stdout, stderr: stdout, variables: {} };

@@ -1,3 +1,4 @@
+// @module-tag slow
 import { execFile } from 'node:child_process';
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -68,30 +69,26 @@ test('`export` and `import` reproduce random trees, even over another tree with 
   );
 });
 
-test(
-  'apply makes a random tree equal to a random directory, and a second apply writes nothing',
-  { tags: 'slow' },
-  async () => {
-    await fc.assert(
-      fc.asyncProperty(randomTree, randomTree, async (contents, other) => {
-        const paths = Object.keys(contents);
-        const isParent = (path: string): boolean => path === '.' || paths.some((each) => each.startsWith(`${path}/`));
-        const files = Object.entries(contents).map(([path, data]) => [
-          data !== null && isParent(path) ? `${path}/.value` : path,
-          data,
-        ]);
-        const [directory, to] = [await site.files(Object.fromEntries(files) as Contents), await site.tree(other)];
-        const apply = ['apply', directory, to, '--prune', '--force'];
-        expect((await site.run(apply)).code).toBe(0);
-        expect(await site.dump(to)).toEqual(await site.dump(await site.tree(contents)));
-        const before = await now();
-        expect((await site.run(apply)).stdout).toMatch(/^no changes/);
-        expect(await now()).toBe(before);
-      }),
-      { numRuns: 25 },
-    );
-  },
-);
+test('apply makes a random tree equal to a random directory, and a second apply writes nothing', async () => {
+  await fc.assert(
+    fc.asyncProperty(randomTree, randomTree, async (contents, other) => {
+      const paths = Object.keys(contents);
+      const isParent = (path: string): boolean => path === '.' || paths.some((each) => each.startsWith(`${path}/`));
+      const files = Object.entries(contents).map(([path, data]) => [
+        data !== null && isParent(path) ? `${path}/.value` : path,
+        data,
+      ]);
+      const [directory, to] = [await site.files(Object.fromEntries(files) as Contents), await site.tree(other)];
+      const apply = ['apply', directory, to, '--prune', '--force'];
+      expect((await site.run(apply)).code).toBe(0);
+      expect(await site.dump(to)).toEqual(await site.dump(await site.tree(contents)));
+      const before = await now();
+      expect((await site.run(apply)).stdout).toMatch(/^no changes/);
+      expect(await now()).toBe(before);
+    }),
+    { numRuns: 25 },
+  );
+});
 
 test('`export` shows the tree at one zxid, whatever is written between its pages', async () => {
   const { client } = site;

@@ -1,3 +1,4 @@
+// @module-tag slow
 import { execFileSync } from 'node:child_process';
 import { mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -61,36 +62,32 @@ test('the five-minute selection of the tour runs without an error', async () => 
   expect(answers.find(({ command }) => command === 'lock')).toMatchObject({ event: 'acquired', path: '/locks/galley' });
 });
 
-test(
-  'every command of the guided tour does what the tour says, including the expected errors',
-  { tags: 'slow' },
-  async () => {
-    const done = await shell(typed(await page('docs/tour.md')));
-    const answers = done.json();
-    const refused = answers.filter(({ ok }) => ok !== true) as { command: string; error: { code: string } }[];
-    expect(refused.map(({ command, error }) => [command, error.code])).toEqual([
-      ['write', expect.stringMatching(/^NO_(QUORUM|LEADER)$/)],
-      ['set', 'BAD_VERSION'],
-    ]);
-    const of = (name: string) => answers.filter(({ command }) => command === name);
-    expect(of('guess').map(({ matched }) => matched)).toEqual([false, true]);
-    expect(of('read').map(({ value }) => value)).toEqual(['two', 'two', 'two', 'two']);
-    expect(of('cluster restart').map(({ serving }) => serving)).toHaveLength(2);
-    // All servers serve again, and have the same digest.
-    const last = of('status').slice(-3);
-    expect(last.map(({ serving }) => serving)).toEqual([true, true, true]);
-    expect(new Set(last.map(({ comparedDigest }) => comparedDigest)).size).toBe(1);
-    expect(watched(answers)).toEqual(TOUR_EVENTS);
-    const sessions = of('session');
-    expect(sessions.map(({ state }) => state)).toEqual(['connected', 'closed']);
-    expect(of('ls').map(({ children, descendants }) => children ?? descendants)).toEqual([3, 1, 0, 2]);
-    expect(of('txn').map(({ committed, branch }) => [committed, branch])).toEqual([
-      [true, 'then'],
-      [true, 'then'],
-    ]);
-    expect(of('lock')[0]).toMatchObject({ event: 'acquired' });
-  },
-);
+test('every command of the guided tour does what the tour says, including the expected errors', async () => {
+  const done = await shell(typed(await page('docs/tour.md')));
+  const answers = done.json();
+  const refused = answers.filter(({ ok }) => ok !== true) as { command: string; error: { code: string } }[];
+  expect(refused.map(({ command, error }) => [command, error.code])).toEqual([
+    ['write', expect.stringMatching(/^NO_(QUORUM|LEADER)$/)],
+    ['set', 'BAD_VERSION'],
+  ]);
+  const of = (name: string) => answers.filter(({ command }) => command === name);
+  expect(of('guess').map(({ matched }) => matched)).toEqual([false, true]);
+  expect(of('read').map(({ value }) => value)).toEqual(['two', 'two', 'two', 'two']);
+  expect(of('cluster restart').map(({ serving }) => serving)).toHaveLength(2);
+  // All servers serve again, and have the same digest.
+  const last = of('status').slice(-3);
+  expect(last.map(({ serving }) => serving)).toEqual([true, true, true]);
+  expect(new Set(last.map(({ comparedDigest }) => comparedDigest)).size).toBe(1);
+  expect(watched(answers)).toEqual(TOUR_EVENTS);
+  const sessions = of('session');
+  expect(sessions.map(({ state }) => state)).toEqual(['connected', 'closed']);
+  expect(of('ls').map(({ children, descendants }) => children ?? descendants)).toEqual([3, 1, 0, 2]);
+  expect(of('txn').map(({ committed, branch }) => [committed, branch])).toEqual([
+    [true, 'then'],
+    [true, 'then'],
+  ]);
+  expect(of('lock')[0]).toMatchObject({ event: 'acquired' });
+});
 
 test("the README's transcript keeps its value when the leader is killed", async () => {
   const done = await shell([...typed(await page('README.md')), 'cluster restart']);
@@ -104,7 +101,7 @@ test.each([
   ['README.md', 'Use it in a service', 'js', /^token \d+\nleading with \{ beta: false \}\n$/],
   ['README.md', 'Embed a server', 'js', /^hello\n$/],
   ['docs/operating/embedded.md', 'A single server', 'ts', /^\d+ leading\n$/],
-])('the program in %s under "%s" runs', { tags: 'slow' }, async (name, heading, language, printed) => {
+])('the program in %s under "%s" runs', async (name, heading, language, printed) => {
   const section = (await page(name)).split(/^#+ /m).find((text) => text.startsWith(`${heading}\n`))!;
   const programs = blocks(section, language);
   expect(programs).toHaveLength(1);

@@ -1,3 +1,4 @@
+// @module-tag slow
 // Tests `zkl schedule`, which runs a program as a job.
 import { createClient, Schedules, type Client, type JobRun } from '@zkl/client-sdk';
 import { afterAll, beforeAll, expect, test } from 'vitest';

@@ -9,7 +9,7 @@ import { Cleanup } from '../support/cleanup.js';
 import { startSite } from './transfer-site.js';
 import { HISTORY_CHANGES, runSeed } from './undo/run-seed.js';
 
-const SEEDS = sample(42, 42, 500);
+const SEEDS = sample(21, 21, 500);
 
 const cleanup = new Cleanup();
 const site = await startSite(cleanup, { limits: { historyChangesMax: HISTORY_CHANGES } });

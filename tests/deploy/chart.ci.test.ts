@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Checks the objects that the chart renders. `check-deploy` runs them. */
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';

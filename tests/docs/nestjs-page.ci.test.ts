@@ -1,3 +1,4 @@
+// @module-tag slow
 /**
  * Runs the unit test that the README of the NestJS adapter prints, against the provider it prints.
  */

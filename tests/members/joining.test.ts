@@ -1,3 +1,4 @@
+// @module-tag slow
 import { expect, test } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { planCluster } from '../support/cluster.js';
@@ -42,7 +43,7 @@ test('a server joins a new cluster that it reaches in its first moments', async 
   expect(cluster.log.messages('joined')).toEqual(['joined the cluster as server 2']);
 });
 
-test('two members swap their addresses', { tags: 'slow' }, async () => {
+test('two members swap their addresses', async () => {
   await using cleanup = new Cleanup();
   const changing = await ChangingCluster.start(cleanup, 3);
   const { cluster } = changing;

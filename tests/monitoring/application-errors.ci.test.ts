@@ -1,3 +1,4 @@
+// @module-tag slow
 import { exec } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer } from 'node:http';

@@ -1,3 +1,4 @@
+// @module-tag slow
 import { SpanKind, SpanStatusCode, trace } from '@opentelemetry/api';
 import { NodeTracerProvider } from '@opentelemetry/sdk-trace-node';
 import { createClient, schedule, Schedules, type TelemetryOptions } from '@zkl/client-sdk';

@@ -1,3 +1,4 @@
+// @module-tag slow
 import { simulate, type FaultKind, type RunOptions, type SimulatedProcess } from '@zkl/testing/simulation';
 import { expect, test } from 'vitest';
 import { modules, save } from './load-program.js';

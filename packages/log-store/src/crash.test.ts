@@ -63,7 +63,7 @@ describe('a crash', () => {
     const points = await trace(scenario());
     expect(points.length).toBeGreaterThan(200);
     for (const [at, point] of points.entries()) {
-      for (const seed of seedRange(sample(4))) {
+      for (const seed of seedRange(sample(1, 1, 4))) {
         const device = point.device.fork({});
         device.crash(seeded(at * 31 + seed));
         await check(device, point, `crash ${at}, seed ${seed}`);

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** The same applications with `@Cron` and with `@Scheduled`. The README lists each difference. */
 import { Global, Injectable, Logger, Module, Scope, type ModuleMetadata, type Type } from '@nestjs/common';
 import { LazyModuleLoader, NestFactory } from '@nestjs/core';

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** What no lock on one Redis can promise. */
 // @module-tag stepped-clock
 import { acquireLease } from '@zkl/client-sdk';
@@ -80,22 +81,18 @@ describe('when a holder is lost', () => {
   });
 });
 
-it(
-  'without a majority of the servers it says so, and a function loses its lock in time',
-  { tags: 'slow' },
-  async () => {
-    await using alone = await startTestCluster({ servers: 3 });
-    const redlock = new Redlock(alone.client({ timeoutMs: 2_000 }));
-    let error: Error | undefined;
-    const using = redlock.using(['lost'], 700, async (signal) => {
-      await Promise.all([alone.server(1).kill(), alone.server(2).kill()]);
-      await new Promise((resolve) => signal.addEventListener('abort', resolve));
-      ({ error } = signal);
-    });
-    await expect(using).rejects.toMatchObject({ name: 'ExecutionError', cause: { retryable: true } });
-    expect(error).toBeInstanceOf(Error);
-  },
-);
+it('without a majority of the servers it says so, and a function loses its lock in time', async () => {
+  await using alone = await startTestCluster({ servers: 3 });
+  const redlock = new Redlock(alone.client({ timeoutMs: 2_000 }));
+  let error: Error | undefined;
+  const using = redlock.using(['lost'], 700, async (signal) => {
+    await Promise.all([alone.server(1).kill(), alone.server(2).kill()]);
+    await new Promise((resolve) => signal.addEventListener('abort', resolve));
+    ({ error } = signal);
+  });
+  await expect(using).rejects.toMatchObject({ name: 'ExecutionError', cause: { retryable: true } });
+  expect(error).toBeInstanceOf(Error);
+});
 
 it('`using` keeps a lock that lasts longer than a timer can', async () => {
   const error = await new Redlock(cluster.client()).using(['month'], 30 * 86_400_000, async (signal) => {

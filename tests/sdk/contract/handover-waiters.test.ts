@@ -1,3 +1,4 @@
+// @module-tag slow
 /** The scenes of `handover.ci.test.ts` for the recipes whose waiters do not rely on a lock. */
 import { afterAll, it } from 'vitest';
 import { Cluster } from '../../support/cluster.js';
@@ -13,12 +14,8 @@ it.each([
   ['double-barrier', 'enter'],
   ['double-barrier', 'leave'],
   ['queue', 'put'],
-] as const)(
-  '%s, %s: the waiter continues only when its watches have caught up',
-  { tags: 'slow' },
-  async (name, way) => {
-    await using fixture = await Fixture.create(cluster.endpoints);
-    const ways = HANDOVER_TABLE[name] as Readonly<Record<string, Handover>>;
-    await checkHandover(fixture, ways[way]!, 'waiting receiver', 'data');
-  },
-);
+] as const)('%s, %s: the waiter continues only when its watches have caught up', async (name, way) => {
+  await using fixture = await Fixture.create(cluster.endpoints);
+  const ways = HANDOVER_TABLE[name] as Readonly<Record<string, Handover>>;
+  await checkHandover(fixture, ways[way]!, 'waiting receiver', 'data');
+});

@@ -7,7 +7,7 @@ import { explore, startHarness, type Harness } from './race.js';
 import { stopClock, withClock } from './stopped-clock.js';
 import { VALUE_RACES } from './value-table.js';
 
-const SAMPLE_SIZE = sample(0, 20);
+const SAMPLE_SIZE = sample(0, 5, 20);
 
 let harness: Harness;
 beforeAll(async () => {

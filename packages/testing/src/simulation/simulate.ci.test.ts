@@ -1,3 +1,4 @@
+// @module-tag slow
 import assert from 'node:assert/strict';
 import crypto from 'node:crypto';
 import fs from 'node:fs';
@@ -73,7 +74,7 @@ describe('finds', () => {
     await expect(whole).rejects.toThrow(/lost update\n[^]* read\(\) -> 0\n[^]*throws: lost update$/);
   });
 
-  test('a write to the cluster that is repeated after an unknown outcome', { tags: 'slow' }, async () => {
+  test('a write to the cluster that is repeated after an unknown outcome', async () => {
     const scenario: Scenario = async (sim) => {
       let id = 0;
       await sim.cluster.client().create('/items');

@@ -1,3 +1,4 @@
+// @module-tag slow
 import { createHash } from 'node:crypto';
 import { seedRange } from '@zkl/dev-tools/seeds';
 import { Cron } from 'croner';
