@@ -50,6 +50,13 @@ it('does not add up bursts, with or without writes between them', () => {
   expect(lag.lasting).toBeUndefined();
 });
 
+it('does not count the time before a sample without a lag, as for a client that reads again', () => {
+  const { lag, waiting, write } = start();
+  write(...Array<number>(60).fill(0));
+  waiting.watchers = [{ isCatchingUp: true, cursor: 5, openedAtMs: 0 }];
+  expect(lag.lasting).toBeUndefined();
+});
+
 it('reports a backlog that outlasts the writes', () => {
   const { lag, waiting } = start();
   vi.advanceTimersByTime(12_000);

@@ -70,7 +70,9 @@ export class WatchLag {
     const nowMs = performance.now();
     // The lag of the last sample may have ended before this one began.
     const isContinued = nowMs - ageMs <= this.#sampledAtMs + SAMPLE_MS;
-    this.#sinceMs = ageMs < LAG_MS_MIN ? undefined : ((isContinued ? this.#sinceMs : undefined) ?? nowMs - ageMs);
+    // Old events that the last sample did not find were waiting for their client to read.
+    const startMs = Math.max(nowMs - ageMs, this.#sampledAtMs - LAG_MS_MIN);
+    this.#sinceMs = ageMs < LAG_MS_MIN ? undefined : ((isContinued ? this.#sinceMs : undefined) ?? startMs);
     this.#sampledAtMs = nowMs;
     return ageMs;
   }
