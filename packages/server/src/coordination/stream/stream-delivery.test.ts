@@ -212,10 +212,10 @@ it('remembers the events of each write until the queue is empty', async () => {
   const { delivery } = server.coordination.streams;
   delivery.wait(() => undefined);
   for (const counter of [1, 2, 2]) delivery.onMatched(counter, 100, 100);
-  const bytes = () => [1, 2].map((counter) => delivery.watchedBytesOf(counter));
+  const bytes = () => [1, 2].map((counter) => delivery.eventsOf(counter)?.bytes);
   expect(bytes()).toEqual([100, 200]);
   await nextTurn();
-  expect(bytes()).toEqual([0, 0]);
+  expect(bytes()).toEqual([undefined, undefined]);
 });
 
 it('counts messages without events in the backlog', async () => {
@@ -334,6 +334,31 @@ describe('while the backlog grows', () => {
     expect(await turnsUntil(() => all.every((isDone) => isDone()))).toBe(0);
   });
 
+  it('a client waits after very many writes with few watchers, and no other', async () => {
+    await congest({ freeBytes: 200 });
+    const many = Array.from({ length: 200 }, () => writers['another server'](set('/w', 'bulk')));
+    const other = writers['another server'](set('/w', 'other'));
+    await received();
+    expect([many[100]!(), many[199]!(), other()]).toEqual([true, false, true]);
+    expect(await turnsUntil(many[199]!)).toBe(4);
+  });
+
+  it('a session closes at once, and its client gets all responses before its stream ends', async () => {
+    await congest();
+    const session = server.openSession();
+    server.apply({ kind: 'create', path: '/w/member', data: null, mode: 'ephemeral' }, { session });
+    const client = new TestStream(server).hello(session);
+    await received();
+    const isOtherDone = writers['another server'](set('/w', 'other'));
+    client.send(set('/w', 'own'));
+    const writeId = { clientId: 'own', requestId: ++requests, answeredThrough: 0 };
+    client.send(encodeCommand({ kind: 'sessionClose' }, { session, writeId }));
+    await received();
+    await vi.advanceTimersByTimeAsync(1_000);
+    expect(client.take()).toBe('welcome, set, sessionClosed, goodbye SESSION_EXPIRED');
+    expect(isOtherDone()).toBe(false);
+  });
+
   it('writers wait before the limit on references makes watches lag', async () => {
     await congest({ backlogBytesPause: 1e6, referencesMax: 12 });
     expect(await turnsUntil(writers['another server'](set('/w')))).toBe(4);
@@ -359,6 +384,15 @@ describe('while the backlog grows', () => {
     for (let turn = 0; turn < 5; turn++) await nextTurn();
     expect(done).toHaveBeenCalledOnce();
   });
+
+  it('nor does that of a write which is applied after that end, as at a shutdown', async () => {
+    await congest();
+    server.isManual = true;
+    const isDone = writers['another server'](set('/w'));
+    server.become('looking');
+    server.commit();
+    expect(isDone()).toBe(true);
+  });
 });
 
 it('delays no write for watches that catch up', async () => {
@@ -381,5 +415,18 @@ it('lets a bounded number of small messages overtake the queue in each turn', as
     server.create(path);
     expect(await received()).toEqual([`1: ${path}`, '', '']);
     expect(await nextTurn()).toEqual(['', `1: ${path}`, `1: ${path}`]);
+  }
+});
+
+it('lets no reply wait behind a few events, although other streams have used up the overtaking', async () => {
+  await start({ overtakingBytes: 10_000 });
+  server.create('/a');
+  expect(await received()).toEqual(['1: /a', '1: /a', '']);
+  clients[2]!.send(get('/a'));
+  expect(await received()).toEqual(['', '', '1: /a, node']);
+  for (let i = 0; i < 10; i++) server.create(`/${i}${'b'.repeat(900)}`);
+  for (let i = 0; i < 2; i++) {
+    clients[2]!.send(get('/a'));
+    expect((await received())[2]).toBe('');
   }
 });

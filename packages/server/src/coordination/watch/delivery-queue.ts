@@ -6,7 +6,7 @@ export interface DeliveryLimits {
   readonly roundBytes: number;
   /** Above this backlog, the writers that cause it wait until the waiting clients were served. */
   readonly backlogBytesPause: number;
-  /** Except for this much of each writer's events, and for a write that sends no more in total. */
+  /** Except for this much of each writer's events. A write that sends no more has few watchers. */
   readonly freeBytes: number;
   /** With this backlog, waiting clients get no more events, and catch up from the history. */
   readonly backlogBytesMax: number;
@@ -36,6 +36,12 @@ interface Encoded {
   readonly liveBytes: number;
 }
 
+/** The size of a write's events: once, and for all watches that receive them. */
+export interface WriteEvents {
+  bytes: number;
+  sentBytes: number;
+}
+
 /** A write to a socket takes about as long as sending this many more bytes. */
 const SEND_BYTES = 8 * 1024;
 /** The objects of an encoded batch take about this much memory beside its bytes. */
@@ -60,8 +66,8 @@ export class DeliveryQueue {
   readonly #waiting = new Map<() => void, { readonly sinceMs: number; readonly encoded: Encoded }>();
   #encoded: Encoded = { bytes: 0, liveBytes: 0 };
   #backlogStart = this.#encoded;
-  /** The events of recent writes, by the counter of their zxid: once, and for all watches. */
-  readonly #writes = new Map<number, { bytes: number; sentBytes: number }>();
+  /** The events of recent writes, by the counter of their zxid. */
+  readonly #writes = new Map<number, WriteEvents>();
   #references = 0;
   #usedBytes = 0;
   #overtakingBytes = 0;
@@ -76,13 +82,18 @@ export class DeliveryQueue {
     return this.#waiting.size === 0 && this.#usedBytes < this.limits.turnBytes;
   }
 
+  /** Whether events of this size add little to the cost of a message. */
+  isSmall(bytes: number): boolean {
+    return bytes <= Math.min(SEND_BYTES, this.limits.overtakingBytes);
+  }
+
   /**
    * Lets a few small messages of each turn be sent although `maySend` is false, so that the event
    * of a lock or a flag does not wait for a fleet's large ones. After true, the caller must send.
    */
   tryOvertake(bytes: number): boolean {
     const total = this.#overtakingBytes + SEND_BYTES + bytes;
-    if (bytes > SEND_BYTES || total > this.limits.overtakingBytes) return false;
+    if (!this.isSmall(bytes) || total > this.limits.overtakingBytes) return false;
     this.#overtakingBytes = total;
     return true;
   }
@@ -139,10 +150,9 @@ export class DeliveryQueue {
     write.sentBytes += bytes * watches;
   }
 
-  /** What a write has added to the backlog, or 0 if its events for all watches are little work. */
-  watchedBytesOf(counter: number): number {
-    const write = this.#writes.get(counter);
-    return write !== undefined && write.sentBytes > this.limits.freeBytes ? write.bytes : 0;
+  /** What the write with this zxid counter has added to the backlog, if anything. */
+  eventsOf(counter: number): Readonly<WriteEvents> | undefined {
+    return this.#writes.get(counter);
   }
 
   /** Charges messages of this total size to the current turn. */

@@ -1,9 +1,33 @@
 import type { Zxid } from '@zkl/consensus';
-import { CommandReader, decodeResult, readUtf8, zxidOfSetResult, type Result } from '@zkl/wire';
-import type { DeliveryQueue } from './delivery-queue.js';
+import {
+  CommandReader,
+  decodeResult,
+  KIND_MASK,
+  KIND_SESSION_CLOSE,
+  readUtf8,
+  tagOf,
+  zxidOfSetResult,
+  type Result,
+} from '@zkl/wire';
+import type { DeliveryQueue, WriteEvents } from './delivery-queue.js';
 
-type Delivery = Pick<DeliveryQueue, 'limits' | 'isCongested' | 'wait' | 'watchedBytesOf'>;
+type Delivery = Pick<DeliveryQueue, 'limits' | 'isCongested' | 'wait' | 'eventsOf'>;
 type WhenApplied = (zxid: Zxid, done: () => void) => unknown;
+
+/** What one client has caused in the current pass. */
+interface Usage {
+  /** The free events of its writes with many watchers, each counted once. */
+  freeBytes: number;
+  /** The events of its writes with few watchers, counted for each watch. */
+  sentBytes: number;
+  readonly held: (() => void)[];
+}
+
+/**
+ * In one pass, a client's writes with few watchers may send this many times `freeBytes`. Without a
+ * limit, a pipeline of them would outrun a few hundred watchers.
+ */
+const SENT_BYTES_FACTOR = 128;
 
 /**
  * Makes the writers that cause a backlog of watch events wait for it, and nobody else. While this
@@ -22,8 +46,8 @@ export class WatchedWrites {
   readonly #reader = new CommandReader();
   /** The limits on requests in flight and on forwarded writes also limit this set. */
   #held = new Set<() => void>();
-  /** The free events of this pass, by client id. Writes without one count as one client. */
-  readonly #freeBytes = new Map<string, number>();
+  /** By client id. Writes without one count as one client. */
+  readonly #usage = new Map<string, Usage>();
   #allFreeBytes = 0;
 
   constructor(delivery: Delivery, whenApplied: WhenApplied) {
@@ -33,12 +57,12 @@ export class WatchedWrites {
 
   /** Calls `respond` once, at once or after a pass. A forwarded write's result is still encoded. */
   pace(operation: Uint8Array, result: Result | Uint8Array, respond: () => void): void {
-    const zxid = this.#delivery.isCongested ? zxidOf(result) : undefined;
+    const zxid = this.#delivery.isCongested || this.#held.size > 0 ? zxidOf(result) : undefined;
     if (zxid === undefined) return respond();
     this.#held.add(respond);
     this.#delivery.wait(this.flush);
     return void this.#whenApplied(zxid, () => {
-      if (this.#takeFree(operation, zxid) && this.#held.delete(respond)) respond();
+      if (this.#held.has(respond)) this.#onApplied(operation, zxid, respond);
     });
   }
 
@@ -46,21 +70,43 @@ export class WatchedWrites {
   readonly flush = (): void => {
     const held = this.#held;
     this.#held = new Set();
-    this.#freeBytes.clear();
+    this.#usage.clear();
     this.#allFreeBytes = 0;
     for (const respond of held) respond();
   };
 
-  #takeFree(operation: Uint8Array, zxid: Zxid): boolean {
-    const { limits } = this.#delivery;
-    const bytes = this.#delivery.watchedBytesOf(zxid.counter);
-    if (bytes === 0) return true;
-    const client = this.#clientOf(operation);
-    const ownBytes = bytes + (this.#freeBytes.get(client) ?? 0);
-    if (ownBytes > limits.freeBytes || this.#allFreeBytes + bytes > limits.backlogBytesPause) return false;
-    this.#freeBytes.set(client, ownBytes);
+  #onApplied(operation: Uint8Array, zxid: Zxid, respond: () => void): void {
+    const events = this.#delivery.eventsOf(zxid.counter);
+    if ((tagOf(operation) & KIND_MASK) === KIND_SESSION_CLOSE) this.#releaseClient(this.#clientOf(operation));
+    else if (events !== undefined) {
+      const usage = this.#usageOf(this.#clientOf(operation));
+      if (!this.#takeFree(usage, events)) return void usage.held.push(respond);
+    }
+    return this.#release(respond);
+  }
+
+  /** The stream of a closed session is ended within a second, which would lose held responses. */
+  #releaseClient(client: string): void {
+    if (client !== '') for (const respond of this.#usage.get(client)?.held.splice(0) ?? []) this.#release(respond);
+  }
+
+  #release(respond: () => void): void {
+    if (this.#held.delete(respond)) respond();
+  }
+
+  #takeFree(usage: Usage, { bytes, sentBytes }: Readonly<WriteEvents>): boolean {
+    const { freeBytes, backlogBytesPause } = this.#delivery.limits;
+    if (sentBytes <= freeBytes) return (usage.sentBytes += sentBytes) <= SENT_BYTES_FACTOR * freeBytes;
+    if (usage.freeBytes + bytes > freeBytes || this.#allFreeBytes + bytes > backlogBytesPause) return false;
+    usage.freeBytes += bytes;
     this.#allFreeBytes += bytes;
     return true;
+  }
+
+  #usageOf(client: string): Usage {
+    let usage = this.#usage.get(client);
+    if (usage === undefined) this.#usage.set(client, (usage = { freeBytes: 0, sentBytes: 0, held: [] }));
+    return usage;
   }
 
   #clientOf(operation: Uint8Array): string {
