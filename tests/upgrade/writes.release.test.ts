@@ -1,4 +1,5 @@
 import * as sdk from '@zkl/client-sdk';
+import { firstSeed } from '@zkl/dev-tools/seeds';
 import { expect, it } from 'vitest';
 import { keepsRule, runScenes } from '../sdk/generated-writes/run-scene.js';
 import { generateScenes, mayBeRefused } from '../sdk/generated-writes/scenes.js';
@@ -15,7 +16,7 @@ it.skipIf(!isInHistory(RELEASE_0_5.commit))(
     cleanup.add(() => source.remove());
     const released = (await import(await source.module('client-sdk', ['@zkl/client-sdk']))) as typeof sdk;
     const { endpoints } = await startCluster(cleanup, 1);
-    const scenes = generateScenes(5_000);
+    const scenes = generateScenes(firstSeed(), 5_000);
     const run = ({ createClient, liveValue }: typeof sdk, root: string) => {
       const client = cleanup.use(createClient({ endpoints, timeoutMs: PATIENCE_MS, logger: false }));
       return runScenes({ client, liveValue }, root, scenes);

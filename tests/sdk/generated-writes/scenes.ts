@@ -1,5 +1,4 @@
 /** Generates a schema, the data that are stored for it, and one write. */
-import { firstSeed } from '@zkl/dev-tools/seeds';
 import fc from 'fast-check';
 import { z } from 'zod';
 
@@ -95,9 +94,9 @@ const scenes = fc.record({
 
 export type Scene = typeof scenes extends fc.Arbitrary<infer T> ? T : never;
 
-/** The same scenes for the same first seed and count, and a larger count only adds scenes. */
-export const generateScenes = (count: number): Scene[] =>
-  fc.sample(scenes, { seed: firstSeed(), numRuns: count, unbiased: true });
+/** The same scenes for the same seed and count, and a larger count only adds scenes. */
+export const generateScenes = (seed: number, count: number): Scene[] =>
+  fc.sample(scenes, { seed, numRuns: count, unbiased: true });
 
 /** The schema, data and edits that a scene describes. */
 export interface Setup {
