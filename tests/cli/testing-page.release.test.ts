@@ -37,7 +37,7 @@ test('jest.spyOn replaces one export', async () => {
 });
 `;
 
-/** Builds in `../build`, because the nightly checks rebuild the repository's `dist` meanwhile. */
+/** Builds in `../build`, so that the repository's `dist` stays as it is. */
 async function packSinglePackage(project: Project): Promise<void> {
   const steps = [
     'mkdir ../build && cd ../build',

@@ -8,7 +8,7 @@ import { Tally } from './testing/test-tally.js';
 import { type Contents, fillDirectory, DIRECTORY, openAndRead } from './testing/test-store.js';
 
 /** An odd stride still flips each of the eight bits. */
-const STRIDE = Math.ceil(45 / sample(1, 5, 45)) | 1;
+const STRIDE = Math.ceil(9 / sample(1, 1, 9)) | 1;
 /** Zeroed space is sampled more sparsely. */
 const ZERO_STRIDE = Math.ceil(13 / sample(1));
 
@@ -92,7 +92,7 @@ async function recoverAndCheck(device: MemoryDisk, before: Contents, where: stri
 
 describe('a log that ends early', () => {
   /** Cuts off the last non-empty segment at every byte, by shortening the file or by zeroing it. */
-  it.each((['cut', 'zeroed'] as const).slice(0, sample(1, Infinity)))(
+  it.each(['cut', 'zeroed'] as const)(
     'is recovered when it is %s at any byte, and loses only the torn tail',
     { tags: 'slow' },
     async (how) => {

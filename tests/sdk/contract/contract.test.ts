@@ -47,7 +47,7 @@ const ALL_RULES = [...RULES, ...DATA_RULES, ...SIGNAL_RULES];
 const rowOf = (name: keyof typeof TABLE) => ({ ...TABLE[name], ...DATA_TABLE[name], ...WORK_TABLE[name] });
 
 /** `npm test` checks most rules only with the first recipe to which they apply. */
-function isVariant(name: string, rule: (typeof ALL_RULES)[number]): boolean {
+function isRepetition(name: string, rule: (typeof ALL_RULES)[number]): boolean {
   if (OWN_RULES.includes(rule)) return ADAPTERS.test(name);
   return name !== NAMES.find((first) => typeof rowOf(first)[rule] === 'function');
 }
@@ -55,7 +55,7 @@ function isVariant(name: string, rule: (typeof ALL_RULES)[number]): boolean {
 describe.each(NAMES)('%s', (name) => {
   for (const rule of ALL_RULES) {
     const cell = rowOf(name)[rule];
-    if (typeof cell === 'function') it(rule, { tags: isVariant(name, rule) ? ['slow'] : [] }, () => cell(fixture));
+    if (typeof cell === 'function') it(rule, { tags: isRepetition(name, rule) ? ['slow'] : [] }, () => cell(fixture));
   }
 });
 

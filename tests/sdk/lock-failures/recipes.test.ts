@@ -58,14 +58,14 @@ async function hold(run: Run, client: Client, path: string): Promise<() => Promi
 
 const test = useScenes();
 
-/** @param variants - Here these recipes only run the code of others, so the ci tier tests them. */
+/** @param slow - Here these recipes only run the code of others, so the ci tier tests them. */
 function describeEach(
   runs: Readonly<Record<string, Run>>,
-  variants: readonly string[],
+  slow: readonly string[],
   declare: (run: Run, name: string) => void,
 ): void {
   for (const [name, run] of Object.entries(runs))
-    describe(name, { tags: variants.includes(name) ? ['slow'] : [] }, () => declare(run, name));
+    describe(name, { tags: slow.includes(name) ? ['slow'] : [] }, () => declare(run, name));
 }
 
 describeEach({ ...HANDLES, ...FUNCTIONS, tryAcquire, lease }, ['ReadWriteLock', 'withLock'], (run) => {

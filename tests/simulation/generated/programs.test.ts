@@ -4,5 +4,5 @@ import { expect, test } from 'vitest';
 import { findBroken, THIS_SDK } from './scenario.js';
 
 test('generated programs of nested recipes keep the rules', async () => {
-  expect(await findBroken(THIS_SDK, sample(5, 10))).toEqual([]);
+  expect(await findBroken(THIS_SDK, sample(10))).toEqual([]);
 });
