@@ -42,14 +42,18 @@ export function installThreadPool(): void {
   const subtle = Object.keys(Object.getPrototypeOf(crypto.subtle) as object).filter((name) => name !== 'digest');
   wrap(crypto.subtle, subtle, withPromise);
   wrap(Object(Reflect.get(globalThis, 'WebAssembly')) as object, ['compile', 'instantiate'], withPromise);
-  wrap(nodeCrypto, WITH_CALLBACK, (owner, real, values) => {
+  const withCallback: Wrapper = (owner, real, values) => {
     if (typeof values.at(-1) !== 'function') return real(...values);
     const callback = values.pop() as Call;
     let finish: (results: unknown[]) => void;
     const job = new Promise<unknown[]>((resolve) => (finish = resolve));
     real(...values, (...results: unknown[]) => finish(results));
     return void awaitJob(owner, job).then((results) => process.nextTick(callback, ...results));
-  });
+  };
+  wrap(nodeCrypto, WITH_CALLBACK, withCallback);
+  // On Node.js 26, `gzip` and the like bypass the stream below.
+  const oneShot = Object.keys(zlib).filter((name) => `${name}Sync` in zlib && !name.startsWith('create'));
+  wrap(zlib, oneShot, withCallback);
 
   // All compressors inherit one implementation of the `Transform` interface.
   let base = (Reflect.get(zlib, 'Gzip') as { prototype: object }).prototype;
