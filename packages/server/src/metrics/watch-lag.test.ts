@@ -37,13 +37,20 @@ it('reports a lag that has lasted for 10 s, with the owner of the most watches',
   expect(lag.lasting).toBeUndefined();
   write(2_000);
   expect(lag.lasting).toEqual({ ageMs: 2_000, lastedMs: 10_000, owner: 'caller b', ownerWatches: 6 });
-  write(900);
+  write(900, 900, 900);
   expect(lag.lasting).toBeUndefined();
+});
+
+it('reports the lag of a paced writer, although the queue drains between its writes', () => {
+  const { lag, write } = start();
+  for (let pass = 0; pass < 3; pass++) write(0, 1_000, 2_000, 3_000, 4_000);
+  write(0);
+  expect(lag.lasting).toMatchObject({ ageMs: 4_000, lastedMs: 14_000 });
 });
 
 it('does not add up bursts, with or without writes between them', () => {
   const { lag, waiting, write } = start();
-  for (let burst = 0; burst < 5; burst++) write(0, 1_000, 2_000, 3_000, 4_000);
+  for (let burst = 0; burst < 5; burst++) write(0, 0, 0, 1_000, 2_000, 3_000, 4_000);
   expect(lag.lasting).toBeUndefined();
   vi.advanceTimersByTime(60_000);
   waiting.oldestWaitMs = 3_000;

@@ -6,6 +6,8 @@ import type { Watcher } from '../coordination/watch/watcher.js';
 const LAG_MS_MIN = 1_000;
 /** A large write to many watches makes events lag for a moment, but not for this long. */
 const LASTING_MS = 10_000;
+/** A paced writer lets the queue drain between its writes. So short a pause does not end a lag. */
+const PAUSE_MS_MAX = 2_000;
 const SAMPLE_MS = 1_000;
 
 /** The places in which watch events wait for this server, and who holds the watches. */
@@ -34,8 +36,8 @@ export class WatchLag {
   readonly #source: WatchLagSource;
   readonly #view = new ChangeView();
   #sampledAtMs = -Infinity;
-  /** Set while each sample has found a lag. */
-  #sinceMs: number | undefined;
+  /** When the latest lag began, and its last sample. */
+  #lag = { sinceMs: -Infinity, atMs: -Infinity, ageMs: 0 };
 
   constructor(source: WatchLagSource) {
     this.#source = source;
@@ -47,16 +49,17 @@ export class WatchLag {
     return Math.max(delivery.oldestWaitMs, zookeeperAgeMs(), this.#catchUpAgeMs());
   }
 
-  /** A lag begins only with a write or a new watch, so sampling needs no timer. */
+  /** Also call this while events are sent. Then sampling needs no timer. */
   onApplied(): void {
     if (performance.now() - this.#sampledAtMs >= SAMPLE_MS) this.#sample();
   }
 
   /** Undefined unless events lag now, and have done so for a while. */
   get lasting(): LastingWatchLag | undefined {
-    const ageMs = this.#sample();
-    const lastedMs = this.#sampledAtMs - (this.#sinceMs ?? Infinity);
-    if (lastedMs < LASTING_MS) return undefined;
+    this.#sample();
+    const { sinceMs, atMs, ageMs } = this.#lag;
+    const lastedMs = atMs - sinceMs;
+    if (this.#sampledAtMs - atMs > PAUSE_MS_MAX || lastedMs < LASTING_MS) return undefined;
     let largest = { owner: '', ownerWatches: 0 };
     for (const owner of this.#source.owners.values()) {
       const ownerWatches = owner.held.watches + owner.zookeeperWatches;
@@ -65,16 +68,14 @@ export class WatchLag {
     return { ageMs, lastedMs, ...largest };
   }
 
-  #sample(): number {
+  #sample(): void {
     const { ageMs } = this;
     const nowMs = performance.now();
-    // The lag of the last sample may have ended before this one began.
-    const isContinued = nowMs - ageMs <= this.#sampledAtMs + SAMPLE_MS;
     // Old events that the last sample did not find were waiting for their client to read.
     const startMs = Math.max(nowMs - ageMs, this.#sampledAtMs - LAG_MS_MIN);
-    this.#sinceMs = ageMs < LAG_MS_MIN ? undefined : ((isContinued ? this.#sinceMs : undefined) ?? startMs);
+    const sinceMs = startMs - this.#lag.atMs <= PAUSE_MS_MAX ? this.#lag.sinceMs : startMs;
+    if (ageMs >= LAG_MS_MIN) this.#lag = { sinceMs, atMs: nowMs, ageMs };
     this.#sampledAtMs = nowMs;
-    return ageMs;
   }
 
   /** The changes from before a watch was opened count from then on, as they did not wait here. */

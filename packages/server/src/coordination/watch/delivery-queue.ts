@@ -62,6 +62,8 @@ const WRITES_MAX = 65_536;
  */
 export class DeliveryQueue {
   readonly limits: DeliveryLimits;
+  /** Called before each turn of the queue. */
+  onTurn: (() => void) | undefined;
   /** Each task, with the time and the value of `#encoded` when it began to wait. */
   readonly #waiting = new Map<() => void, { readonly sinceMs: number; readonly encoded: Encoded }>();
   #encoded: Encoded = { bytes: 0, liveBytes: 0 };
@@ -179,6 +181,7 @@ export class DeliveryQueue {
     this.#isTurnDue = false;
     this.#usedBytes = 0;
     this.#overtakingBytes = 0;
+    this.onTurn?.();
     for (const [task, { encoded }] of this.#waiting) {
       this.#backlogStart = encoded;
       if (this.#usedBytes >= this.limits.turnBytes) return;
