@@ -1,5 +1,6 @@
+import { expect, it } from 'vitest';
 import { testLevel } from '../testing/test-level.js';
-import { NODE_LEVEL } from './level.js';
+import { NODE_LEVEL, runNodeSeed } from './level.js';
 
 testLevel(NODE_LEVEL, {
   twice: [1, 22, 585],
@@ -7,4 +8,8 @@ testLevel(NODE_LEVEL, {
   reached: ['upToDate', 'readReply', 'snapshot saved', 'powerLoss', 'pause', 'damage found', 'member list'],
   committedMin: 10,
   operationsMin: 10,
+});
+
+it('a leader that stops while it waits to apply its last writes lets time pass', async () => {
+  expect((await runNodeSeed(1_008_458_316)).failure).toBeUndefined();
 });
