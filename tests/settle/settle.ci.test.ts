@@ -1,5 +1,5 @@
 // @module-tag slow
-/** The backup's rows, and the checks that the tables are complete. The other rows run nightly. */
+/** The backup's rows, and the checks that the tables are complete. The others run at a release. */
 import { EventEmitter } from 'node:events';
 import * as sdk from '@zkl/client-sdk';
 import * as sdkBackup from '@zkl/client-sdk/backup';

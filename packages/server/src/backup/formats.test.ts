@@ -1,7 +1,6 @@
 import { Readable } from 'node:stream';
 import { crc32, gzipSync } from 'node:zlib';
 import { compareZxid } from '@zkl/consensus';
-import { sample } from '@zkl/dev-tools/sample';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { decodeBackup, encodeBackup } from './backup-file.js';
 import { FRAME, FrameWriter, openingOf, STANDARD_INPUT, type Frame } from './frames.js';
@@ -34,8 +33,7 @@ describe('format 1', () => {
     'refuses %s with a flipped bit in any byte, and names the place',
     { tags: 'slow' },
     async (_, bytes, read) => {
-      const stepAt = (at: number) => (at < sample(256, Infinity) ? 1 : 7);
-      for (let at = 0; at < bytes.length; at += stepAt(at)) {
+        for (let at = 0; at < bytes.length; at += 1) {
         const flipped = Buffer.from(bytes);
         flipped[at]! ^= 1 << (at % 8);
         const told = await read(flipped).then(() => 'whole', String);
