@@ -33,7 +33,7 @@ describe('format 1', () => {
     'refuses %s with a flipped bit in any byte, and names the place',
     { tags: 'slow' },
     async (_, bytes, read) => {
-        for (let at = 0; at < bytes.length; at += 1) {
+      for (let at = 0; at < bytes.length; at += 1) {
         const flipped = Buffer.from(bytes);
         flipped[at]! ^= 1 << (at % 8);
         const told = await read(flipped).then(() => 'whole', String);
