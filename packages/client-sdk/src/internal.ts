@@ -28,7 +28,7 @@ export {
   lastRunOf,
 } from './inspect/job-summary.js';
 export { isJobChild, readJob, RUNNERS, RUNNERS_DATA, SCHEDULES_PATH } from './recipes/schedule/job-znodes.js';
-export { LAYOUTS } from './recipes/layouts/table.js';
+export { isRecipeParent, LAYOUTS } from './recipes/layouts/table.js';
 export { REWIND } from './recipes/internal/layout.js';
 export type { Author, ChangeContext, KeepLatest, Policy, Value, ZnodeChange } from './recipes/internal/layout.js';
 export { isBareContainer } from './recipes/leader-election/layout.js';

@@ -24,6 +24,8 @@ export interface Entry {
   /** Only in a snapshot with `withZxids`, unless the znode changed while that was read. */
   readonly czxid?: bigint;
   readonly mzxid?: bigint;
+  /** Only after `markRecipes`: the recipe that seems to have written it. */
+  readonly recipe?: string | undefined;
 }
 
 /** The znodes of a subtree in tree order. It can be iterated more than once. */

@@ -16,6 +16,8 @@ export class InputCheck {
   #problemCount = 0;
   /** The znodes that pruning deletes, or whose data it clears. */
   readonly #lost = new Examples();
+  /** Without those of recipes, which have their own notes. */
+  readonly #kept = new Examples();
   #hasCommonValue = false;
 
   constructor(root: string, options: TransferOptions, checkSyntax: SyntaxCheck) {
@@ -26,6 +28,7 @@ export class InputCheck {
 
   add({ kind, path, wanted, current }: Step): void {
     if (kind === 'delete' || (kind === 'update' && wanted?.data === undefined)) this.#lost.add(path);
+    if (kind === 'kept' && current?.recipe === undefined) this.#kept.add(path);
     if (wanted?.data === undefined) return;
     // Unrelated trees often share the names of parents, such as `db`, and they always share a root.
     const isValue = !current?.sequence || Boolean(wanted.data?.length && current.data?.length);
@@ -35,15 +38,18 @@ export class InputCheck {
   }
 
   /** Returns notes for the user. @throws CommandError INVALID_INPUT, PRUNE_REFUSED */
-  finish({ extra, kept }: Totals): string[] {
+  finish({ extra }: Totals): string[] {
     const more = this.#problemCount - this.#problems.length;
     const problems = more > 0 ? [...this.#problems, `${more} more values have syntax errors`] : this.#problems;
     if (problems.length > 0 && this.#options.strict === true)
       throw invalidInput('--strict', problems.join('; '), 'Correct the input.');
     const notes = problems.map((problem) => `${problem}. --strict would refuse it.`);
     if (extra.count > 0) notes.push(`The input does not have ${extra.describe('znode')}: see --prune.`);
+    const kept = this.#kept;
     if (kept.count > 0)
-      notes.push(`Not pruned: ${kept.describe('znode')}, being ephemeral, hidden, excluded, or a parent of such.`);
+      notes.push(
+        `Not pruned: ${kept.describe('znode')}, being ephemeral, hidden, excluded, or a parent of a kept one.`,
+      );
     return [...notes, ...this.#checkPruning()];
   }
 

@@ -11,7 +11,8 @@ export interface Destination extends Iterable<Entry> {
 export interface Step {
   /**
    * `extra` is a znode that the source does not have, and that stays because nothing is pruned.
-   * `kept` is one that pruning must not delete. `advance` raises a counter: see `sequences.ts`.
+   * `kept` is one that pruning must not delete or clear. `advance` raises a counter: see
+   * `sequences.ts`.
    */
   readonly kind: 'create' | 'update' | 'delete' | 'advance' | 'unchanged' | 'extra' | 'kept';
   /** Absolute. */
@@ -32,7 +33,7 @@ export interface Step {
 }
 
 export interface PlanOptions {
-  /** Delete the znodes, and clear the data, that the source does not have. */
+  /** Delete the znodes, and clear the data, that the source does not have, except a `recipe`'s. */
   readonly prune: boolean;
   /** Relative paths that pruning leaves alone, together with their descendants. */
   readonly isProtected?: ((path: string) => boolean) | undefined;
@@ -66,19 +67,21 @@ export function* plan(source: Iterable<Entry>, destination: Destination, options
     else if (!options.prune) yield { kind: 'extra', path, current: current!, since };
     else {
       const isProtected = open.at(-1)?.isProtected === true || options.isProtected?.(relative) === true;
-      open.push({ current: current!, isProtected, isKept: isProtected || current!.ephemeral === true || path === '/' });
+      const isInUse = current!.ephemeral === true || current!.recipe !== undefined;
+      open.push({ current: current!, isProtected, isKept: isProtected || isInUse || path === '/' });
     }
   }
   while (open.length > 0) yield close();
 }
 
-function kindOf(path: string, wanted: Entry, current: Entry, { prune }: PlanOptions): 'update' | 'unchanged' {
+function kindOf(path: string, wanted: Entry, current: Entry, { prune }: PlanOptions): Step['kind'] {
   if (current.ephemeral) {
     const hint = "Leave it out, or wait until its session ends. `stat <path>` shows the session's id.";
     throw refused('EPHEMERAL_ZNODE', `${path} is an ephemeral znode, which belongs to a session`, hint);
   }
   if (wanted.data === undefined && !prune) return 'unchanged';
-  return isSameData(wanted, current) ? 'unchanged' : 'update';
+  if (isSameData(wanted, current)) return 'unchanged';
+  return wanted.data === undefined && current.recipe !== undefined ? 'kept' : 'update';
 }
 
 /** Yields the entries of both trees for each path that either has. */

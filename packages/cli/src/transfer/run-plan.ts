@@ -26,6 +26,8 @@ export type Totals = Readonly<Record<Step['kind'], Examples>>;
 export interface Job {
   /** The fields that identify the command in its JSON result. */
   readonly result: JsonObject;
+  /** Returns further fields of that result, once the plan has been reviewed. */
+  readonly details?: () => JsonObject;
   readonly destination: Snapshot;
   /** Returns the steps. It is called for each pass: to check, to write and to print. */
   readonly steps: () => Iterable<Step>;
@@ -106,7 +108,7 @@ export async function runPlan(context: Context, job: Job): Promise<number> {
     await printAll(output, writtenLines(output, writes(), LISTED_MAX), signal).catch(() => undefined);
   const { create, update, delete: remove, unchanged } = totals;
   const counts = { created: create.count, updated: update.count, deleted: remove.count, unchanged: unchanged.count };
-  const object = { ...job.result, dryRun, ...counts, transactions: written.transactions, notes };
+  const object = { ...job.result, dryRun, ...counts, ...job.details?.(), transactions: written.transactions, notes };
   await answer(context, { zxid: written.zxid, elapsedMs: performance.now() - job.beganMs }, object, () => [
     count > 0 && !dryRun && job.summary ? job.summary() : summarize(totals, dryRun, transactions, job.unchangedText),
   ]);

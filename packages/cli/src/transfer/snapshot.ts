@@ -22,6 +22,8 @@ export interface Snapshot extends Tree {
   readonly zxid: bigint;
   /** What could not be found out about its znodes. */
   readonly notes: readonly string[];
+  /** Some znodes were deleted before their attributes were read, and so look like plain ones. */
+  readonly lacksAttributes?: boolean;
 }
 
 export interface SnapshotOptions {
@@ -62,13 +64,15 @@ export async function readSnapshot(client: Client, root: string, options: Snapsh
   }
   const existed = top.kind === 'node' || (zxid < now && (await existedAt(client, root, zxid, call)));
   const notes: string[] = [];
+  let lacksAttributes = false;
   const tree = await spooled<Fact, Entry>(async (spool) => {
     if (!existed) return;
     using reader = new SnapshotReader(client, root, zxid, spool, options);
     await reader.read(top.kind === 'node' ? top.node : undefined);
     notes.push(...reader.notes);
+    lacksAttributes = reader.lacksAttributes;
   }, combine);
-  return { ...tree, root, zxid, notes };
+  return { ...tree, root, zxid, notes, lacksAttributes };
 }
 
 async function existedAt(client: Client, path: string, at: bigint, call: CallOptions): Promise<boolean> {
@@ -139,11 +143,15 @@ class SnapshotReader implements Disposable {
       await this.#client.exists(this.#root, call);
       await setTimeout(POLL_MS);
     }
-    if (!withAttributes || this.#withoutAttributes === 0) return;
+    if (!this.lacksAttributes) return;
     this.notes.push(
       `${countOf(this.#withoutAttributes, 'znode has', 'znodes have')} been deleted since zxid ${hexZxid(this.#zxid)}. ` +
         'The change history does not say whether a deleted znode was a container, or had a TTL, a quota or an ACL.',
     );
+  }
+
+  get lacksAttributes(): boolean {
+    return this.#options.withAttributes && this.#withoutAttributes > 0;
   }
 
   [Symbol.dispose](): void {

@@ -18,7 +18,10 @@ export const synchronizeOptions = [
     flags: '--strict',
     summary: 'fail on a syntax error in *.json, *.yaml or *.yml, and on a file that git ignores; default: a note',
   },
-  { flags: '--prune', summary: 'also delete the znodes that the input does not have, except ephemeral ones' },
+  {
+    flags: '--prune',
+    summary: 'also delete the znodes that the input does not have, except ephemeral ones and those of recipes',
+  },
   {
     flags: '--max-delete <n>',
     summary: 'change nothing if --prune would delete or clear more znodes than this',

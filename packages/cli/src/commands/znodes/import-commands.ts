@@ -11,14 +11,15 @@ import { loadSyntaxCheck } from '../../transfer/check-syntax.js';
 import { forEachItem, parentOf, type Tree } from '../../transfer/entry.js';
 import { InputCheck } from '../../transfer/input-check.js';
 import { invalidInput } from '../../transfer/errors.js';
-import { isWrite, plan, type Step } from '../../transfer/plan.js';
+import { type Destination, isWrite, plan, type Step } from '../../transfer/plan.js';
 import { isSkipped, readDirectory, type Remark } from '../../transfer/read-directory.js';
 import { readExport } from '../../transfer/read-export.js';
 import { readSubtree, requirePath } from '../../transfer/read-source.js';
+import { markRecipes } from '../../transfer/recipe-marks.js';
+import { RecipeReport } from '../../transfer/recipe-report.js';
 import { Examples, progress } from '../../transfer/report.js';
 import { RESUME_HINT, runPlan } from '../../transfer/run-plan.js';
 import { withSequences } from '../../transfer/sequences.js';
-import type { Snapshot } from '../../transfer/snapshot.js';
 import { changed } from '../../transfer/write-changes.js';
 import { dropAcls, synchronizeOptions, type TransferOptions } from '../../transfer/transfer-options.js';
 
@@ -171,16 +172,19 @@ async function synchronize(context: Context, request: Request): Promise<number> 
   const { source, root, result, options, beganMs, isProtected } = request;
   const at = options.base;
   const isImport = result.command === 'import';
-  using destination = await readSubtree(context, root, { at, withAttributes: isImport });
-  const compare = (snapshot: Snapshot): Iterable<Step> =>
-    plan(source, snapshot, { prune: options.prune === true, isProtected });
+  const prune = options.prune === true;
+  using destination = await readSubtree(context, root, { at, withAttributes: isImport || prune });
+  using marked = prune ? await markRecipes(context, source, destination) : undefined;
+  const compare = (state: Destination = marked ?? destination): Iterable<Step> =>
+    plan(source, state, { prune, isProtected });
   /**
    * A transaction guards only the znodes that it writes. Without this check, two jobs that write
    * different znodes would both succeed, and leave a mixture of their inputs.
    */
   const requireOnly = async (reviewed: ReadonlyMap<string, Step['kind']>, zxid?: bigint): Promise<void> => {
-    using later = await readSubtree(context, root, { at: zxid, withAttributes: false });
-    await forEachItem(compare(later), context.signal, (step) => {
+    using later = await readSubtree(context, root, { at: zxid, withAttributes: prune });
+    using markedLater = prune ? await markRecipes(context, source, later) : undefined;
+    await forEachItem(compare(markedLater ?? later), context.signal, (step) => {
       // The deletion of a parent fails by itself if it has a new child.
       if (!isWrite(step) || reviewed.has(step.path) || reviewed.get(parentOf(step.path)) === 'delete') return;
       const what = step.kind === 'create' ? 'was deleted' : step.kind === 'delete' ? 'was created' : 'was set';
@@ -188,26 +192,29 @@ async function synchronize(context: Context, request: Request): Promise<number> 
     });
   };
   const check = new InputCheck(root, options, await loadSyntaxCheck());
+  const recipes = new RecipeReport();
   const reviewed = new Map<string, Step['kind']>();
   const reviewHint = `Review the differences with --dry-run, then run the command again${at === undefined ? '' : ' with the new zxid'}.`;
   return await runPlan(context, {
     ...{ result, destination, options, beganMs },
-    steps: () => (isImport ? withSequences(compare(destination)) : compare(destination)),
+    steps: () => (isImport ? withSequences(compare()) : compare()),
     inspect: (step) => {
       check.add(step);
+      recipes.add(step);
       if (at !== undefined && isWrite(step) && step.kind !== 'advance') reviewed.set(step.path, step.kind);
     },
     review: async (totals) => {
-      const notes = [...request.notes, ...check.finish(totals)];
+      const notes = [...request.notes, ...recipes.notes(isImport), ...check.finish(totals)];
       if (at === undefined) return notes;
       await requireOnly(reviewed).catch((error: unknown) => {
         // Only `--prune` promises that the whole subtree equals the input afterwards.
-        if (options.prune === true || !(error instanceof CommandError) || error.code !== 'CHANGED') throw error;
+        if (prune || !(error instanceof CommandError) || error.code !== 'CHANGED') throw error;
         notes.push(`${error.message}, and is left as it is. With --prune, this is an error.`);
       });
       return notes;
     },
-    ...(at !== undefined && options.prune === true && { verify: (zxid) => requireOnly(new Map(), zxid) }),
+    ...(prune && { details: () => ({ kept: recipes.kept }) }),
+    ...(at !== undefined && prune && { verify: (zxid) => requireOnly(new Map(), zxid) }),
     // With the same --base, a second run would conflict with the writes of the first.
     resumeHint: at === undefined ? RESUME_HINT : reviewHint,
     changedHint: () => reviewHint,

@@ -1,6 +1,6 @@
 /**
- * How a recipe describes its znodes to `zkl undo`. No znode is marked as a recipe's, so a layout
- * goes by names and values. All paths are absolute.
+ * How a recipe describes its znodes to `zkl undo`, and to `--prune`, which keeps each marked one.
+ * No znode says that it is a recipe's, so a layout goes by names and values. Paths are absolute.
  */
 import type { ChangeType } from '@zkl/wire';
 

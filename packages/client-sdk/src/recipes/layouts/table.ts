@@ -1,22 +1,29 @@
 import { claimLayout } from '../claim/layout.js';
 import { doubleBarrierLayout } from '../double-barrier/layout.js';
 import { fencingLayout } from '../fencing/layout.js';
+import { isBareContainer } from '../leader-election/layout.js';
 import { partitionsLayout } from '../partitions/layout.js';
 import { queueLayout } from '../queue/layout.js';
 import { runOnceLayout } from '../run-once/layout.js';
 import { scheduleLayout } from '../schedule/layout.js';
-import { type Layout, NEVER } from '../internal/layout.js';
+import { type Layout, NEVER, type ZnodeVersion } from '../internal/layout.js';
 
 /** The locks of the package `@zkl/redlock`, whose holders may have ended. */
 const redlockLayout: Layout = (path, _, mark) => {
   if (/\/redlock\/(?:lock|hash)-[^/]*$/.test(path)) mark(path, NEVER);
 };
 
+/** Whether a znode looks like one that a recipe creates only to hold its children. */
+export function isRecipeParent(path: string, version: ZnodeVersion): boolean {
+  return isBareContainer(version) || (path.endsWith('/redlock') && !version.data?.length);
+}
+
 /**
  * What each recipe stores, by the name of its file. If two layouts mark a path, the first applies.
+ * `@zkl/node-cron` and `@zkl/nestjs` store only what these recipes do.
  *
  * - `ephemeral`: only ephemeral znodes, in containers without a value of the application.
- * - `plain`: znodes like the application's own, which go back in time with those.
+ * - `plain`: znodes like the application's own, which go back in time and are pruned with those.
  */
 export const LAYOUTS = {
   schedule: scheduleLayout,

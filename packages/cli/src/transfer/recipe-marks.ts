@@ -1,0 +1,85 @@
+/**
+ * Finds the znodes that pruning keeps because a recipe has written them. No input has those that
+ * are newer than itself, and without them a lock gets two holders, or work is lost or repeated.
+ */
+
+import { isZklError } from '@zkl/client-sdk';
+import { isRecipeParent, LAYOUTS, listChanges, type Policy } from '@zkl/client-sdk/internal';
+import { callOptions, type Context } from '../framework/context.js';
+import { type Entry, forEachItem, isBelow, toAbsolute, toRelative, type Tree } from './entry.js';
+import { type Destination, pairs } from './plan.js';
+import type { Snapshot } from './snapshot.js';
+import { spooled } from './spool.js';
+
+/** The recipe of an empty parent, which does not show who has used it. */
+export const PARENT = 'parent';
+
+/** Each layout once, under the first of its names, in the order of their precedence. */
+const RECIPES = Object.entries(LAYOUTS).flatMap(([recipe, layout], at) =>
+  typeof layout === 'function' && Object.values(LAYOUTS).indexOf(layout) === at ? [{ recipe, layout }] : [],
+);
+
+/**
+ * Returns the snapshot, which needs its attributes, with `recipe` set where a layout recognizes the
+ * znode. The marks are spooled, because a queue can have more items than fit into memory.
+ */
+export async function markRecipes(context: Context, source: Tree, snapshot: Snapshot): Promise<Destination & Tree> {
+  const { root, zxid } = snapshot;
+  const deleted = await deletedAttributes(context, snapshot);
+  const tree = await spooled<Entry, Entry>(
+    async (marks) => {
+      const add = (path: string, recipe: string): void => {
+        if (path === root || isBelow(path, root)) marks.add({ path: toRelative(root, path), data: undefined, recipe });
+      };
+      /** It is marked only if it has no children. Otherwise it stays or goes with them. */
+      let parent: string | undefined;
+      await forEachItem(pairs(source, snapshot), context.signal, ([wanted, current]) => {
+        if (current === undefined) return;
+        const path = toAbsolute(root, current.path);
+        const entry = deleted.has(path) ? { ...current, ...deleted.get(path) } : current;
+        if (parent !== undefined && !isBelow(path, parent)) add(parent, PARENT);
+        parent = entry.sequence && isRecipeParent(path, entry) ? path : undefined;
+        // The value of an election's parent must not be cleared.
+        if (parent !== undefined && entry.data?.length) add(parent, PARENT);
+        if (entry.ephemeral) return;
+        for (const { recipe, layout } of RECIPES) {
+          layout(path, entry, (marked: string, policy: Policy) => {
+            // A `token` that the input has too does not make its parent a fenced value.
+            if (wanted === undefined || policy.kind !== 'latest' || !policy.isOverlay) add(marked || '/', recipe);
+          });
+        }
+      });
+      if (parent !== undefined) add(parent, PARENT);
+    },
+    function* (marks) {
+      // A path keeps its first mark: `pairs` gives the others no znode.
+      for (const [entry, mark] of pairs(snapshot, marks))
+        if (entry) yield mark ? { ...entry, recipe: mark.recipe } : entry;
+    },
+  );
+  return { ...tree, root, zxid };
+}
+
+/**
+ * The attributes of the znodes that were deleted before the snapshot could read them, by absolute
+ * path. Otherwise a claim that has expired since `--base` would count as a conflicting change.
+ */
+async function deletedAttributes(
+  context: Context,
+  { root, zxid, lacksAttributes }: Snapshot,
+): Promise<ReadonlyMap<string, Pick<Entry, 'container' | 'ttlMs'>>> {
+  if (lacksAttributes !== true) return new Map();
+  const [client, call] = [await context.connection.client(), callOptions(context)];
+  const now = (await client.multiRead([{ get: root }], call)).zxid;
+  const listing = await listChanges(client, root, now, ({ rememberedAfter }) => rememberedAfter <= zxid, call).catch(
+    (error: unknown) => {
+      if (!isZklError(error, 'UNIMPLEMENTED')) throw error;
+    },
+  );
+  const found = new Map<string, Pick<Entry, 'container' | 'ttlMs'>>();
+  for (const { path, zxid: at, deleted } of listing?.changes ?? []) {
+    if (deleted && at > zxid && !found.has(path))
+      found.set(path, { container: deleted.container, ttlMs: Number(deleted.ttlMs) || undefined });
+  }
+  return found;
+}

@@ -1,0 +1,50 @@
+import type { JsonObject } from '../output/output.js';
+import type { Step } from './plan.js';
+import { PARENT } from './recipe-marks.js';
+import { Examples } from './report.js';
+
+/** How many paths of each recipe the JSON result lists. */
+const PATHS_MAX = 1_000;
+
+/** What follows the count, where the name of the recipe would claim too much. */
+const DESCRIPTIONS: Readonly<Record<string, string>> = {
+  claim: 'with a TTL, as of claim, only-one and node-cron',
+  [PARENT]: 'that locks and other recipes use as parents',
+};
+
+/** Reports what a plan does with the znodes that `markRecipes` has marked. */
+export class RecipeReport {
+  readonly #kept = new Map<string, { readonly examples: Examples; readonly paths: string[] }>();
+  readonly #overwritten = new Examples();
+
+  add({ kind, path, current }: Step): void {
+    const recipe = current?.recipe;
+    if (recipe === undefined) return;
+    if (kind === 'update') this.#overwritten.add(path);
+    if (kind !== 'kept') return;
+    const kept = this.#kept.get(recipe) ?? { examples: new Examples(), paths: [] };
+    this.#kept.set(recipe, kept);
+    kept.examples.add(path);
+    if (kept.paths.length < PATHS_MAX) kept.paths.push(path);
+  }
+
+  /** The field `kept` of the JSON result. */
+  get kept(): JsonObject[] {
+    return [...this.#kept].map(([recipe, { examples, paths }]) => ({ recipe, count: examples.count, paths }));
+  }
+
+  /** @param isExport - The input may have earlier states of recipes, which a directory has not. */
+  notes(isExport: boolean): string[] {
+    const notes = [...this.#kept].map(
+      ([recipe, { examples }]) => `Kept ${examples.describe('znode')} ${DESCRIPTIONS[recipe] ?? `of ${recipe}`}.`,
+    );
+    if (notes.length > 0)
+      notes.push("--prune keeps what looks like a recipe's state. If a znode is your own, delete it with `rm -r`.");
+    if (isExport && this.#overwritten.count > 0)
+      notes.push(
+        `The input overwrites ${this.#overwritten.describe('znode')} of recipes. An older token admits a stale ` +
+          'lock holder, and an older record repeats work. `undo` restores a subtree without that.',
+      );
+    return notes;
+  }
+}
