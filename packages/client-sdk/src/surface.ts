@@ -29,7 +29,7 @@ export {
 } from './client/typed-znode/codec.js';
 export { TypedNode, type TypedValue, type UpdateOptions, type UpdateResult } from './client/typed-znode/typed-node.js';
 export type { TypedEvent } from './client/typed-znode/typed-watch.js';
-export type { HistoryChange } from './engine/cluster/histories.js';
+export type { HistoryChange } from './engine/cluster/cluster-uuids.js';
 export type { Session, SessionOptions, SessionState } from './client/api/session.js';
 export type {
   Condition,

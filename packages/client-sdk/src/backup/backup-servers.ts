@@ -8,7 +8,7 @@ import type { ClusterAccess } from '../engine/cluster-access.js';
 import type { Endpoint } from '../engine/cluster/endpoint.js';
 import { badArguments } from '../base/options/validate.js';
 import { awaitHousekeeping, CallContext } from '../transport/errors/call-context.js';
-import { historyOfRead, interruptedError } from '../transport/errors/call-failure.js';
+import { attemptsOfRead, interruptedError } from '../transport/errors/call-failure.js';
 
 /** Chooses the server to download a backup from, preferring followers to the leader. */
 export class BackupServers {
@@ -92,9 +92,9 @@ export class BackupServers {
 
   async #prove(endpoint: Endpoint, { timeoutMs, signal }: CallOptions): Promise<boolean> {
     const context = new CallContext(timeoutMs ?? this.access.options.timeoutMs, signal);
-    const proof = await awaitHousekeeping(context, this.access.histories.prove(endpoint));
+    const proof = await awaitHousekeeping(context, this.access.clusterUuids.prove(endpoint));
     context.dispose();
-    if (proof.kind === 'aborted') throw interruptedError(historyOfRead(undefined), context, proof.kind);
+    if (proof.kind === 'aborted') throw interruptedError(attemptsOfRead(undefined), context, proof.kind);
     return proof.kind === 'result' && proof.value === undefined;
   }
 }

@@ -19,7 +19,7 @@ export function backupSource(client: Client) {
       const question = {
         method: BackupService.method.readLog,
         isNew: true,
-        request: () => ({ afterZxid: from.after, history: access.histories.id }),
+        request: () => ({ afterZxid: from.after, history: access.clusterUuids.id }),
         result: ({ history, gone, records, digest }: ReadLogResponse) =>
           gone || historyText(history) !== from.history ? undefined : { records, digest: digest || undefined },
       };

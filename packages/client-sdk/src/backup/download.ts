@@ -44,7 +44,7 @@ export async function download(
     access.ask(endpoint, { ...question, request: () => request }, call);
   const hash = createHash('sha256');
   let bytes = 0;
-  let page = await ask({ fresh, history: access.histories.id });
+  let page = await ask({ fresh, history: access.clusterUuids.id });
   const { transfer } = page;
   onBegun();
   try {

@@ -90,10 +90,10 @@ export class Relay {
 
   /** Prefers the leader. Skips discovered servers until they are known to be of this cluster. */
   #pick(tried: Set<Endpoint>): Endpoint | undefined {
-    const { router, route, histories } = this.#access;
+    const { router, route, clusterUuids } = this.#access;
     for (let endpoint; (endpoint = router.pick(route, tried)) !== undefined;) {
       tried.add(endpoint);
-      if (histories.vouchesFor(endpoint)) return endpoint;
+      if (clusterUuids.vouchesFor(endpoint)) return endpoint;
     }
     return undefined;
   }

@@ -43,12 +43,12 @@ function answeredAtMs({ first }: Endpoint): number {
 type Availability = 'available' | 'unavailable' | 'refused';
 
 /** Asks one server after the other, until one has a leader. Does not keep the process alive. */
-export async function pollMembers({ options, router, histories }: ClusterAccess): Promise<Availability> {
+export async function pollMembers({ options, router, clusterUuids }: ClusterAccess): Promise<Availability> {
   const endpoints = [...router.endpoints].sort((a, b) => answeredAtMs(b) - answeredAtMs(a));
   for (const endpoint of endpoints) {
     // An earlier response may have removed the endpoint, and a request would reopen its connection.
     if (!router.endpoints.includes(endpoint) || endpoint.isAvoided) continue;
-    const result = await histories.ask(endpoint);
+    const result = await clusterUuids.ask(endpoint);
     if (options.drain.closing.aborted) break;
     if (result.kind === 'refused' && result.detail !== undefined) {
       const { code } = result.detail;
@@ -59,7 +59,7 @@ export async function pollMembers({ options, router, histories }: ClusterAccess)
     if (result.kind !== 'answer') continue;
     const list = result.message;
     // Another cluster UUID is left for the next call to find, so that a write fails because of it.
-    if (historyText(list.history) !== historyText(histories.id) || !histories.admits(endpoint, list)) continue;
+    if (historyText(list.history) !== historyText(clusterUuids.id) || !clusterUuids.admits(endpoint, list)) continue;
     if (options.discover) router.learnMembers(list);
     if (list.leaderId !== 0) return 'available';
   }

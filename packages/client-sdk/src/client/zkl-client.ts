@@ -10,7 +10,7 @@ import type { OpenChannel } from '../transport/channel/channel.js';
 import { toServerInfo } from '../engine/codec/cluster-codec.js';
 import type { CallOptions } from '../base/api/call-options.js';
 import { requireServerId, TIMEOUT_MS_MAX, type ResolvedOptions } from '../engine/shared/resolve-options.js';
-import type { HistoryChange } from '../engine/cluster/histories.js';
+import type { HistoryChange } from '../engine/cluster/cluster-uuids.js';
 import type { Route } from '../engine/cluster/router.js';
 import { openSession } from './session/open-session.js';
 import type { Session, SessionOptions } from './api/session.js';
@@ -60,8 +60,8 @@ export class ZklClient extends ZklCalls implements Client {
     super();
     this.#historyListeners = new Listeners(options.diagnostics, 'onHistory');
     this.#clusterAccess = new ClusterAccess(options, open, streaming);
-    this.#clusterAccess.histories.onChange = (change) => {
-      this.#onHistory(change);
+    this.#clusterAccess.clusterUuids.onChange = (change) => {
+      this.#onUuidChange(change);
       if (change.kind === 'replaced') options.diagnostics.reportReplaced(change.before, change.now);
     };
     this.caller = new Caller(this.#clusterAccess, 'data');
@@ -142,12 +142,12 @@ export class ZklClient extends ZklCalls implements Client {
   }
 
   /** Handles a new cluster UUID. Sessions expire first, because their locks are already lost. */
-  #onHistory(change: HistoryChange): void {
+  #onUuidChange(change: HistoryChange): void {
     this.#clusterAccess.seen.resetForNewCluster();
-    for (const session of [...this.sessions]) session.onHistory(change.kind);
-    this.caller.onHistory(change.kind);
-    this.#opener?.onHistory(change.kind);
-    this.#asker?.onHistory(change.kind);
+    for (const session of [...this.sessions]) session.onUuidChange(change.kind);
+    this.caller.onUuidChange(change.kind);
+    this.#opener?.onUuidChange(change.kind);
+    this.#asker?.onUuidChange(change.kind);
     this.#historyListeners.emitSoon(change);
   }
 

@@ -4,7 +4,7 @@ import { isZklError, type ZklError } from '../base/api/zkl-error.js';
 import { withResolvers } from '../base/signals/with-resolvers.js';
 import type { CallOptions } from '../base/api/call-options.js';
 import { zxid } from '../base/options/validate.js';
-import type { HistoryChange } from './cluster/histories.js';
+import type { HistoryChange } from './cluster/cluster-uuids.js';
 import type { Traffic } from './cluster/connection-pair.js';
 import { OperationPipeline } from './stream/operation-pipeline.js';
 import { endedError } from './stream/operation-errors.js';
@@ -124,10 +124,10 @@ export class Caller {
     this.#watchPipeline?.endWatches();
   }
 
-  /** See {@link OperationPipeline.onHistory}. */
-  onHistory(kind: HistoryChange['kind']): void {
-    this.#pipeline.onHistory(kind);
-    this.#watchPipeline?.onHistory(kind);
+  /** See {@link OperationPipeline.onUuidChange}. */
+  onUuidChange(kind: HistoryChange['kind']): void {
+    this.#pipeline.onUuidChange(kind);
+    this.#watchPipeline?.onUuidChange(kind);
   }
 
   /** Falls back to individual requests, because bidirectional streams do not reach the server. */

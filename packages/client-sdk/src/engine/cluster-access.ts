@@ -2,13 +2,13 @@
  * A client must find a working server, preferably the leader, in a cluster whose servers fail and
  * whose addresses may even lead to a different cluster. This directory tracks the servers and their
  * health (`router.ts`, `endpoint.ts`), discovers members (`discovery.ts`), verifies the cluster
- * UUID (`histories.ts`), and retries with backoff (`rounds.ts`, `call-run.ts`).
+ * UUID (`cluster-uuids.ts`), and retries with backoff (`rounds.ts`, `call-run.ts`).
  */
 
 import type { DescMessage } from '@bufbuild/protobuf';
 import { ClusterService, type Member } from '@zkl/protocol/lean';
 import { CallContext } from '../transport/errors/call-context.js';
-import { historyOfRead, interruptedError } from '../transport/errors/call-failure.js';
+import { attemptsOfRead, interruptedError } from '../transport/errors/call-failure.js';
 import { CallRun, type CallRunOptions } from './cluster/call-run.js';
 import type { Question, ReplyView } from './cluster/question.js';
 import type { OpenChannel } from '../transport/channel/channel.js';
@@ -17,7 +17,7 @@ import { requireTimeout, type ResolvedOptions } from './shared/resolve-options.j
 import { badArguments } from '../base/options/validate.js';
 import { Discovery } from './cluster/discovery.js';
 import type { Endpoint } from './cluster/endpoint.js';
-import { Histories } from './cluster/histories.js';
+import { ClusterUuids } from './cluster/cluster-uuids.js';
 import { Router, type Route } from './cluster/router.js';
 import type { Traffic } from './cluster/connection-pair.js';
 import { toZxid } from '../base/zxid.js';
@@ -35,7 +35,7 @@ import { ClientActivity } from './stream/pipeline-progress.js';
 export class ClusterAccess {
   readonly options: ResolvedOptions;
   readonly router: Router;
-  readonly histories: Histories;
+  readonly clusterUuids: ClusterUuids;
   readonly streaming: Streaming | undefined;
   readonly #discovery: Discovery;
   readonly #calls = new Set<CallContext>();
@@ -62,8 +62,8 @@ export class ClusterAccess {
       ConnectionPair: streaming?.ConnectionPair,
       open: (target) => open({ ...target, token: tokens && (() => tokens.tokenFor(target.url)) }),
     });
-    this.histories = new Histories(this.router);
-    this.#discovery = new Discovery(this.router, this.histories);
+    this.clusterUuids = new ClusterUuids(this.router);
+    this.#discovery = new Discovery(this.router, this.clusterUuids);
     // A removed server refuses every request, except the one for the members.
     if (options.discover) this.router.onRefused = (endpoint) => this.#discovery.afterReply(endpoint);
     this.#pinned = options.server;
@@ -92,7 +92,7 @@ export class ClusterAccess {
       },
       options: this.options,
       router: this.router,
-      histories: this.histories,
+      clusterUuids: this.clusterUuids,
       seen: this.seen,
       activity: this.activity,
       session,
@@ -161,7 +161,7 @@ export class ClusterAccess {
     if (this.#closed) return;
     this.#closed = true;
     for (const context of [...this.#calls]) context.interrupt('closed');
-    this.histories.close();
+    this.clusterUuids.close();
     this.#discovery.close();
     this.router.close();
   }
@@ -188,7 +188,7 @@ export class ClusterAccess {
     try {
       if (this.#closed) context.interrupt('closed');
       if (context.interrupted !== undefined) {
-        throw interruptedError(historyOfRead(path), context, context.interrupted);
+        throw interruptedError(attemptsOfRead(path), context, context.interrupted);
       }
       return await body(context);
     } finally {
@@ -205,7 +205,7 @@ export class ClusterAccess {
   #runOptions(): CallRunOptions {
     return {
       router: this.router,
-      histories: this.histories,
+      clusterUuids: this.clusterUuids,
       attemptTimeoutMs: this.options.attemptTimeoutMs,
       root: this.options.chroot,
       tokens: this.options.tokens,
@@ -217,7 +217,7 @@ export class ClusterAccess {
 
   /** Learns the leader and zxid from a reply. False if the reply has a different cluster UUID. */
   #onView(endpoint: Endpoint, view: ReplyView): boolean {
-    if (!this.histories.admits(endpoint, view)) return false;
+    if (!this.clusterUuids.admits(endpoint, view)) return false;
     this.#onSeen(view.zxid ?? 0n);
     this.router.learn(endpoint, view);
     if (this.options.discover) this.#discovery.afterView(endpoint, view);

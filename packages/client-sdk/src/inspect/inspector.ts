@@ -235,7 +235,7 @@ export class Inspector {
     if (!Array.isArray(sessionIds)) throw badArguments(`Invalid sessionIds: ${show(sessionIds)}`, 'Pass an array');
     const left = new Set(Array.from(sessionIds, requireSessionId));
     const existed = new Set<bigint>();
-    let history = this.#access.histories.id;
+    let history = this.#access.clusterUuids.id;
     /** The epoch of each session's last request. A leader of another epoch does not know of it. */
     const epochs = new Map<bigint, number>();
     let latest: { sessionId?: bigint; expiresInMs: number } = { expiresInMs: 0 };

@@ -1,5 +1,5 @@
 import type { Identity } from '../../base/api/credentials.js';
-import type { HistoryChange } from '../../engine/cluster/histories.js';
+import type { HistoryChange } from '../../engine/cluster/cluster-uuids.js';
 import type { CallOptions, ConnectOptions, ReadCallOptions, StatusOptions } from '../../base/api/call-options.js';
 import type { Calls } from './calls.js';
 import type {

@@ -7,6 +7,6 @@ import { refusalError } from '../../transport/errors/call-failure.js';
 export function createReplyOf(reply: Reply, origin: Origin, path: string, root: string): Reply | OperationResult {
   const step = reply.kind === 'transaction' ? (reply.results[0] ?? reply) : reply;
   if (step.kind !== 'error') return step;
-  const history = { kind: 'write', command: 'create', path, root, unsettled: false, attempts: 1 } as const;
-  throw refusalError(history, toRefusal(step).failure, `server ${origin.serverId}`);
+  const call = { kind: 'write', command: 'create', path, root, mayBeApplied: false, attempts: 1 } as const;
+  throw refusalError(call, toRefusal(step).failure, `server ${origin.serverId}`);
 }

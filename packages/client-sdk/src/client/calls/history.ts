@@ -142,7 +142,7 @@ async function allPages(wanted: Wanted, ask: (page: Wanted) => Promise<ZnodeHist
 }
 
 function questionOf(caller: Caller, path: string, { until, limit }: Wanted, isLocal: boolean, atLeast: bigint) {
-  const { histories } = caller.clusterAccess;
+  const { clusterUuids } = caller.clusterAccess;
   return {
     method: HistoryService.method.getHistory,
     path,
@@ -154,7 +154,7 @@ function questionOf(caller: Caller, path: string, { until, limit }: Wanted, isLo
       read: {
         consistency: isLocal ? Consistency.LOCAL : Consistency.LINEARIZABLE,
         atLeastZxid: atLeast,
-        history: histories.id,
+        history: clusterUuids.id,
       },
     }),
     result: toHistory,

@@ -22,7 +22,7 @@ const CLOSE_MS = 500;
 export class DeferredClose {
   readonly #caller: Caller;
   readonly #sessionTimeoutMs: number;
-  /** The session exists only under this value of `Histories.changes`: a restore reuses its id. */
+  /** The session exists only at this value of `ClusterUuids.changes`: a restore reuses its id. */
   readonly #changes: number;
   #retainers = 0;
   #isAllowed = false;
@@ -33,7 +33,7 @@ export class DeferredClose {
   constructor(caller: Caller, sessionTimeoutMs: number) {
     this.#caller = caller;
     this.#sessionTimeoutMs = sessionTimeoutMs;
-    this.#changes = caller.clusterAccess.histories.changes;
+    this.#changes = caller.clusterAccess.clusterUuids.changes;
   }
 
   /**
@@ -61,9 +61,9 @@ export class DeferredClose {
   }
 
   get #mayClose(): boolean {
-    const { histories, options } = this.#caller.clusterAccess;
+    const { clusterUuids, options } = this.#caller.clusterAccess;
     const isUnused = this.#isAllowed && this.#retainers === 0;
-    return isUnused && histories.changes === this.#changes && !options.drain.closing.aborted;
+    return isUnused && clusterUuids.changes === this.#changes && !options.drain.closing.aborted;
   }
 
   #advance(): void {

@@ -164,7 +164,7 @@ describe('a session is lost', () => {
 
   it("when the cluster's data are replaced", async () => {
     const { session } = await start();
-    session.onHistory('replaced');
+    session.onUuidChange('replaced');
     expect(session.state).toBe('expired');
   });
 

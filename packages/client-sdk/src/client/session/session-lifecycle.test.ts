@@ -109,7 +109,7 @@ describe('a session', () => {
     await cluster.reply(failed('SESSION_EXPIRED'));
     expect(calls.map(({ status }) => status)).toEqual(['SESSION_EXPIRED rejected', 'SESSION_EXPIRED unknown']);
     expect(loop.status).toBe('SESSION_EXPIRED rejected');
-    session.onHistory('replaced');
+    session.onUuidChange('replaced');
     await session.close();
     expect([session.state, cluster.stream.isClosed, events]).toEqual(['expired', true, ['session_expired']]);
   });

@@ -15,7 +15,7 @@ import { ZklCalls } from '../calls/zkl-calls.js';
 import { toBigint } from '../../base/zxid.js';
 import { isZklError, makeError, type ZklError } from '../../base/api/zkl-error.js';
 import type { CallOptions } from '../../base/api/call-options.js';
-import type { HistoryChange } from '../../engine/cluster/histories.js';
+import type { HistoryChange } from '../../engine/cluster/cluster-uuids.js';
 import { keepAliveOf } from '../../engine/stream/keep-alive-request.js';
 import type { PipelineSession } from '../../engine/stream/pipeline-session.js';
 import { createInternals, INTERNALS, type Internals, type SessionInternals } from '../internals.js';
@@ -214,7 +214,7 @@ export class ZklSession extends ZklCalls implements Session, SessionInternals {
   }
 
   /** Expires the session because the client has switched to a new cluster UUID. */
-  onHistory(kind: HistoryChange['kind']): void {
+  onUuidChange(kind: HistoryChange['kind']): void {
     this.#expire('SESSION_EXPIRED', `has expired: the cluster's data were ${kind}`);
   }
 

@@ -1,4 +1,4 @@
-import { historyOfRead, replacedError } from '../../transport/errors/call-failure.js';
+import { attemptsOfRead, replacedError } from '../../transport/errors/call-failure.js';
 import type { Caller } from '../../engine/caller.js';
 import { decodeText } from '../../engine/codec/data.js';
 import { onlyKnown } from '../../base/options/validate.js';
@@ -161,7 +161,7 @@ class WatchedMirror implements Mirror {
     for (const waiting of this.#waiting) {
       if (waiting.zxid <= zxid) continue;
       this.#waiting.delete(waiting);
-      waiting.reject(replacedError(historyOfRead(this.path)));
+      waiting.reject(replacedError(attemptsOfRead(this.path)));
     }
   }
 

@@ -9,7 +9,7 @@
 import { REPORT_GAPS_INTERVAL_MS, type ChangeType, type WatchOptions as WireOptions } from '@zkl/wire';
 import { attempt } from '../../base/attempt.js';
 import type { Caller } from '../../engine/caller.js';
-import { deadlineError, historyOfRead } from '../../transport/errors/call-failure.js';
+import { deadlineError, attemptsOfRead } from '../../transport/errors/call-failure.js';
 import { toZxid } from '../../base/zxid.js';
 import { isZklError, makeError, type ZklError } from '../../base/api/zkl-error.js';
 import { requirePath } from '../../base/options/path.js';
@@ -64,18 +64,18 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
   /** The pipeline that delivers the events, once the watch has started. */
   #pipeline: OperationPipeline | undefined;
   /** The listener group that this watch is in, if any. The group then tracks its position. */
-  #run: ListenerGroup | undefined;
+  #group: ListenerGroup | undefined;
   #isSuspended = false;
   /** The next step must be a snapshot. */
   #wantsSnapshot: boolean;
-  /** The value of {@link Histories.changes} when this watch last checked for a new cluster UUID. */
+  /** The value of `ClusterUuids.changes` when this watch last checked for a new cluster UUID. */
   #changes: number;
   /** The next snapshot is from a new cluster UUID. */
   #isOfOther = false;
   /** All events up to this zxid have been put into the buffer. */
   #buffered: bigint | undefined;
   #handedOut = 0n;
-  #callout: ListenerDelivery<WatchEvent> | undefined;
+  #delivery: ListenerDelivery<WatchEvent> | undefined;
   #iterated = false;
   #ended = false;
   #endedBy: ZklError | undefined;
@@ -105,7 +105,7 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
     caller.handover.due.beforeCall(options);
     this.isInternal = isInternalCall(options);
     this.#caller = caller;
-    this.#changes = caller.clusterAccess.histories.changes;
+    this.#changes = caller.clusterAccess.clusterUuids.changes;
     this.#path = path;
     this.#signal = signal;
     this.#options = {
@@ -125,7 +125,7 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
   }
 
   get zxid(): bigint {
-    return this.#run?.handedOut(this.place) ?? this.#handedOut;
+    return this.#group?.handedOut(this.place) ?? this.#handedOut;
   }
 
   get isCurrent(): boolean {
@@ -156,10 +156,10 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
       if (typeof listener !== 'function')
         throw badArguments(`Invalid listener: ${show(listener)}`, 'Pass a function', this.#path);
       this.#consume();
-      this.#callout = new ListenerDelivery(this.#buffer, eventsOf, listener, this);
+      this.#delivery = new ListenerDelivery(this.#buffer, eventsOf, listener, this);
       this.#start();
       this.#followDrain();
-      return this.#callout.over;
+      return this.#delivery.over;
     });
   }
 
@@ -241,7 +241,7 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
 
   request(): Omit<WireOptions, 'id'> | undefined {
     if (this.#ended || this.#isSuspended) return undefined;
-    this.#followHistory();
+    this.#followUuidChange();
     const from = this.#buffered === undefined ? undefined : toZxid(this.#buffered);
     return { ...this.#options, from, withSnapshot: this.#wantsSnapshot };
   }
@@ -265,8 +265,8 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
   }
 
   /** After a switch to a new cluster UUID, drops the position and requests a snapshot. */
-  #followHistory(): void {
-    const { changes } = this.#caller.clusterAccess.histories;
+  #followUuidChange(): void {
+    const { changes } = this.#caller.clusterAccess.clusterUuids;
     if (changes === this.#changes) return;
     this.#changes = changes;
     if (this.#buffered === undefined) return;
@@ -275,44 +275,44 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
     this.#isOfOther = true;
   }
 
-  joinRun(run: ListenerGroup): boolean {
+  joinGroup(group: ListenerGroup): boolean {
     // A group tracks one position per member, so everything received must have been delivered.
     if (this.#ended || this.#wantsSnapshot || this.#buffered !== this.#handedOut) return false;
-    const listener = this.#callout?.idle;
-    if (listener === undefined || !run.add(this, listener, this.#callout!.context, this.zxid)) return false;
-    this.#run = run;
+    const listener = this.#delivery?.idle;
+    if (listener === undefined || !group.add(this, listener, this.#delivery!.context, this.zxid)) return false;
+    this.#group = group;
     return true;
   }
 
-  leaveRun(): void {
-    this.#run?.remove(this.place);
+  leaveGroup(): void {
+    this.#group?.remove(this.place);
   }
 
-  stepOf(batch: SharedBatch, told: bigint | undefined): WatchStep | undefined {
-    const step = this.#batches.step(batch, told);
+  stepOf(batch: SharedBatch, deliveredZxid: bigint | undefined): WatchStep | undefined {
+    const step = this.#batches.step(batch, deliveredZxid);
     if (step !== undefined) this.#caller.clusterAccess.options.observer?.onWatchStep?.(this.#path, step);
     return step;
   }
 
   onSingle(handedOut: bigint, isCalled: boolean): void {
-    this.#run = undefined;
-    this.wire?.singly.add(this);
+    this.#group = undefined;
+    this.wire?.ungrouped.add(this);
     this.#buffered = handedOut;
     this.#handedOut = handedOut;
-    if (isCalled) this.#callout?.onCalled();
+    if (isCalled) this.#delivery?.onCalled();
   }
 
   onAnswer(answer: unknown): void {
-    this.#callout?.onAnswer(answer);
+    this.#delivery?.onAnswer(answer);
   }
 
   onThrown(error: unknown): void {
-    this.#callout?.onThrown(error);
+    this.#delivery?.onThrown(error);
   }
 
   onCut(): void {
     this.#batches.cut();
-    this.#followHistory();
+    this.#followUuidChange();
   }
 
   onEnd(error: unknown): void {
@@ -351,7 +351,7 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
    * Handles a timeout of `ready`. A watch that has a consumer keeps retrying through the outage.
    */
   #onLate(timeoutMs: number): ZklError {
-    const error = deadlineError(historyOfRead(this.#path), { timeoutMs }, this.#pipeline?.problem);
+    const error = deadlineError(attemptsOfRead(this.#path), { timeoutMs }, this.#pipeline?.problem);
     if (!this.#iterated) this.#end(error);
     return error;
   }

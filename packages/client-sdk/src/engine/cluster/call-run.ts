@@ -5,7 +5,7 @@ import type { ZklError } from '../../base/api/zkl-error.js';
 import type { TokenSource } from '../../transport/credentials/token-source.js';
 import { backoffMs } from '../../base/backoff.js';
 import type { Endpoint } from './endpoint.js';
-import type { Histories } from './histories.js';
+import type { ClusterUuids } from './cluster-uuids.js';
 import type { Router } from './router.js';
 import { awaitHousekeeping, type CallContext, type Ended } from '../../transport/errors/call-context.js';
 import {
@@ -13,13 +13,13 @@ import {
   failureError,
   interruptedError,
   isOfAnyServer,
-  historyOfRead,
+  attemptsOfRead,
   otherHistoryRefusal,
   refusalError,
   isTlsFailure,
   isToldAtOnce,
   tooOldRefusal,
-  type CallHistory,
+  type CallAttempts,
   type Failure,
 } from '../../transport/errors/call-failure.js';
 import { Liveness, type Health } from './liveness.js';
@@ -37,9 +37,9 @@ const FAIR_ATTEMPT_MS = 250;
 /** The state that all calls of a client share. */
 export interface CallRunOptions {
   readonly router: Router;
-  readonly histories: Histories;
+  readonly clusterUuids: ClusterUuids;
   readonly attemptTimeoutMs: number;
-  /** See `CallHistory.root`. */
+  /** See `CallAttempts.root`. */
   readonly root: string;
   readonly tokens: TokenSource | undefined;
   /** Learns from a reply. Returns false if the reply has a different cluster UUID. */
@@ -59,7 +59,7 @@ export class CallRun<I extends DescMessage, O extends DescMessage, T> {
   readonly #context: CallContext;
   readonly #options: CallRunOptions;
   readonly #rounds: Rounds;
-  readonly #history: CallHistory;
+  readonly #call: CallAttempts;
   #attemptTimeoutMs: number;
   /** The request asks one server about itself, so any cluster UUID is acceptable. */
   #asksOne = false;
@@ -72,7 +72,7 @@ export class CallRun<I extends DescMessage, O extends DescMessage, T> {
     this.#attemptTimeoutMs = options.attemptTimeoutMs;
     const { path, route, write } = question;
     const server = route?.kind === 'server' ? route.serverId : undefined;
-    this.#history = { ...historyOfRead(path), server, root: options.root, kind: write ? 'write' : 'read' };
+    this.#call = { ...attemptsOfRead(path), server, root: options.root, kind: write ? 'write' : 'read' };
     this.#rounds = new Rounds(options.router);
   }
 
@@ -84,19 +84,19 @@ export class CallRun<I extends DescMessage, O extends DescMessage, T> {
       const { failure, address = '' } = rounds.problem ?? {};
       if (endpoint === undefined) {
         if (isToldAtOnce(failure, rounds.pauses > 0) || rounds.isAllTls(failure))
-          throw refusalError(this.#history, failure, address);
+          throw refusalError(this.#call, failure, address);
         await this.#pause(rounds.pauseMs());
         continue;
       }
       if (failure !== undefined && isTooLate(this.#context.remainingMs, this.#context.timeoutMs))
         throw this.#endError('elapsed');
-      const history = this.#history;
-      const wasUnsettled = history.unsettled;
-      history.unsettled = true;
+      const call = this.#call;
+      const mayBeAppliedBefore = call.mayBeApplied;
+      call.mayBeApplied = true;
       const result = (await this.#proofFailure(endpoint)) ?? (await this.#attempt(endpoint));
       if (result.kind === 'answer') return result.message;
-      if (hadNoEffect(result)) history.unsettled = wasUnsettled;
-      else if (this.#question.write === 'once') throw failureError(history, result, endpoint.address);
+      if (hadNoEffect(result)) call.mayBeApplied = mayBeAppliedBefore;
+      else if (this.#question.write === 'once') throw failureError(call, result, endpoint.address);
       await this.#recover(endpoint, result);
     }
   }
@@ -107,7 +107,7 @@ export class CallRun<I extends DescMessage, O extends DescMessage, T> {
     this.#asksOne = true;
     const result = await this.#attempt(endpoint);
     if (result.kind === 'answer') return result.message;
-    throw failureError(this.#history, result, endpoint.address);
+    throw failureError(this.#call, result, endpoint.address);
   }
 
   /**
@@ -116,7 +116,7 @@ export class CallRun<I extends DescMessage, O extends DescMessage, T> {
    */
   async #proofFailure(endpoint: Endpoint): Promise<Failure | undefined> {
     if (endpoint.isProven || this.#question.method.parent === ClusterService) return undefined;
-    const proof = await this.#until(this.#options.histories.prove(endpoint));
+    const proof = await this.#until(this.#options.clusterUuids.prove(endpoint));
     return proof?.kind === 'other' ? otherHistoryRefusal() : proof;
   }
 
@@ -140,7 +140,7 @@ export class CallRun<I extends DescMessage, O extends DescMessage, T> {
     const startedAtMs = performance.now();
     const liveness = new Liveness(connection, this.#attemptTimeoutMs);
     const timeoutMs = toldTimeoutMs(this.#context.remainingMs);
-    this.#history.attempts += 1;
+    this.#call.attempts += 1;
     const waited = await this.#context.wait<UnaryResult<MessageShape<O>>>(
       liveness.lookEveryMs,
       (resolve) => connection.channel.unary(method, create(method.input, request?.()), timeoutMs, resolve),
@@ -197,7 +197,7 @@ export class CallRun<I extends DescMessage, O extends DescMessage, T> {
   async #recover(endpoint: Endpoint, failure: Failure): Promise<void> {
     if (failure.kind === 'refused' && !isTlsFailure(failure)) return this.#onRefused(endpoint, failure);
     if (failure.kind === 'slow') this.#attemptTimeoutMs *= 2;
-    if (this.#rounds.failed(endpoint, failure)) throw failureError(this.#history, failure, endpoint.address);
+    if (this.#rounds.failed(endpoint, failure)) throw failureError(this.#call, failure, endpoint.address);
   }
 
   async #onRefused(endpoint: Endpoint, refusal: Refusal): Promise<void> {
@@ -205,7 +205,7 @@ export class CallRun<I extends DescMessage, O extends DescMessage, T> {
     if (detail?.retryable !== true) {
       endpoint.succeeded();
       this.#options.onOrdered(detail?.zxid ?? 0n);
-      throw refusalError(this.#history, refusal, endpoint.address);
+      throw refusalError(this.#call, refusal, endpoint.address);
     }
     this.#rounds.note(endpoint.address, refusal);
     if (isOfAnyServer(detail.code)) {
@@ -213,25 +213,25 @@ export class CallRun<I extends DescMessage, O extends DescMessage, T> {
       this.#throttled += 1;
       return this.#pause(backoffMs(this.#throttled));
     }
-    if (detail.code === 'OTHER_HISTORY') return this.#onOtherHistory(endpoint);
+    if (detail.code === 'OTHER_HISTORY') return this.#onOtherUuid(endpoint);
     this.#options.router.refused(endpoint, detail.leaderId);
     this.#rounds.tried.add(endpoint);
   }
 
   /** Handles a different cluster UUID: waits until the client has decided which to use. */
-  async #onOtherHistory(endpoint: Endpoint): Promise<void> {
-    const { histories } = this.#options;
-    const { changes } = histories;
-    await this.#until(histories.settle(endpoint));
-    if (histories.changes === changes) this.#rounds.tried.add(endpoint);
+  async #onOtherUuid(endpoint: Endpoint): Promise<void> {
+    const { clusterUuids } = this.#options;
+    const { changes } = clusterUuids;
+    await this.#until(clusterUuids.settle(endpoint));
+    if (clusterUuids.changes === changes) this.#rounds.tried.add(endpoint);
     else this.#rounds.tried.clear();
   }
 
   #endError(ended: Ended): ZklError {
     if (ended === 'elapsed') {
-      return deadlineError(this.#history, this.#context, this.#rounds.problem);
+      return deadlineError(this.#call, this.#context, this.#rounds.problem);
     }
-    return interruptedError(this.#history, this.#context, ended);
+    return interruptedError(this.#call, this.#context, ended);
   }
 }
 

@@ -1,5 +1,5 @@
 import type { Endpoint } from './endpoint.js';
-import type { Histories } from './histories.js';
+import type { ClusterUuids } from './cluster-uuids.js';
 import type { ClusterView, Router } from './router.js';
 import { backgroundTimeout } from '../../base/process-hold.js';
 
@@ -19,7 +19,7 @@ const ASK_TIMEOUT_MS = 400;
  */
 export class Discovery {
   readonly #router: Router;
-  readonly #histories: Histories;
+  readonly #clusterUuids: ClusterUuids;
   /** The epoch in which the members were last fetched; -1 before the first time. */
   #epoch = -1;
   /** The number of cluster UUID switches at that time. */
@@ -33,9 +33,9 @@ export class Discovery {
   #nextAtMs = 0;
   #closed = false;
 
-  constructor(router: Router, histories: Histories) {
+  constructor(router: Router, clusterUuids: ClusterUuids) {
     this.#router = router;
-    this.#histories = histories;
+    this.#clusterUuids = clusterUuids;
   }
 
   /** Adopts the member list that a stream has delivered, or else fetches it if necessary. */
@@ -56,7 +56,7 @@ export class Discovery {
     const { leaderId, epoch } = this.#router;
     const isBehind = membersZxid > this.#router.membersZxid;
     const leaderUnknown = leaderId !== 0 && this.#router.byServerId(leaderId) === undefined;
-    const isFirst = this.#epoch === -1 || this.#changes !== this.#histories.changes;
+    const isFirst = this.#epoch === -1 || this.#changes !== this.#clusterUuids.changes;
     const isUrgent = isFirst || leaderUnknown || isBehind;
     if (this.#closed || (!isUrgent && this.#epoch === epoch)) return;
     if (!isUrgent) return this.#listLater(endpoint);
@@ -85,11 +85,11 @@ export class Discovery {
     if (this.#closed || endpoint === undefined) return;
     const told = new Set([onTold]);
     this.#asking = told;
-    void this.#histories.ask(endpoint, ASK_TIMEOUT_MS).then((result) => {
+    void this.#clusterUuids.ask(endpoint, ASK_TIMEOUT_MS).then((result) => {
       this.#asking = undefined;
       if (this.#closed || result.kind !== 'answer') return;
       endpoint.first.answered();
-      if (!this.#histories.admits(endpoint, result.message)) return;
+      if (!this.#clusterUuids.admits(endpoint, result.message)) return;
       this.#router.learn(endpoint, result.message);
       for (const tell of told) tell();
     });
@@ -122,16 +122,16 @@ export class Discovery {
   async #list(endpoint: Endpoint, epoch: number): Promise<void> {
     this.#nextAtMs = performance.now() + PAUSE_MS;
     this.#isListing = true;
-    const result = await this.#histories.ask(endpoint);
+    const result = await this.#clusterUuids.ask(endpoint);
     this.#isListing = false;
-    if (this.#closed || result.kind !== 'answer' || !this.#histories.admits(endpoint, result.message)) return;
+    if (this.#closed || result.kind !== 'answer' || !this.#clusterUuids.admits(endpoint, result.message)) return;
     this.#epoch = epoch;
-    this.#changes = this.#histories.changes;
+    this.#changes = this.#clusterUuids.changes;
     this.#router.learnMembers(result.message);
     this.#router.learn(endpoint, result.message);
     if (!this.#router.preference.prefersLeader) return;
     // Verify the leader's address now, so that the next stream or call can use it without delay.
     const leader = this.#router.byServerId(this.#router.leaderId);
-    if (leader !== undefined && !leader.isAvoided) this.#histories.vouchesFor(leader);
+    if (leader !== undefined && !leader.isAvoided) this.#clusterUuids.vouchesFor(leader);
   }
 }

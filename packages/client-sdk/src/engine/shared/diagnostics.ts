@@ -9,7 +9,7 @@ import { bindContext } from '../../base/async-context.js';
 import type { ClientLogFields } from '../../base/api/client-options.js';
 import type { ZklError } from '../../base/api/zkl-error.js';
 import { badArguments, show } from '../../base/options/validate.js';
-import { failureError, historyOfRead, isOfAnyServer, type Problem } from '../../transport/errors/call-failure.js';
+import { failureError, attemptsOfRead, isOfAnyServer, type Problem } from '../../transport/errors/call-failure.js';
 import { loggableError, messageOf } from '../../base/error-text.js';
 
 /** Stands in for a missing logger. It receives only the warnings that must not be missed. */
@@ -24,7 +24,7 @@ const WARNINGS_MAX = 100;
 
 /** The error that describes a failure of a stream. */
 export function problemError({ failure, address }: Problem): ZklError {
-  return failureError(historyOfRead(undefined), failure, address);
+  return failureError(attemptsOfRead(undefined), failure, address);
 }
 
 /** The reports of one client. Reporting never throws. */

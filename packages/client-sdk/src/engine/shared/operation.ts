@@ -68,14 +68,14 @@ export class Operation {
   /** Whether it was refused too, the last time that this happened. */
   wasRefused = false;
   /** Some attempt may have been applied, or may still be. */
-  unsettled = false;
-  /** Like `unsettled`, but only for the attempts before the current one. */
-  unsettledBefore = false;
+  mayBeApplied = false;
+  /** Like `mayBeApplied`, but only for the attempts before the current one. */
+  mayBeAppliedBefore = false;
   /**
    * The caller's promise has settled. A write that was sent stays in the queue regardless, to keep
    * the writes behind it in order.
    */
-  settled = false;
+  isCallDone = false;
   /** The operation was sent on the current stream, and awaits its reply there. */
   inFlight = false;
   /** `previous` and `next` link the call order; `earlier` and `later` link the deadline order. */

@@ -83,7 +83,7 @@ describe('after a write was given up, the next write', () => {
 
   it('keeps the client id through a rollback', async () => {
     const { cluster, client, exclusionId } = await start();
-    client[INTERNALS].caller!.clusterAccess.histories.onRollback(0);
+    client[INTERNALS].caller!.clusterAccess.clusterUuids.onRollback(0);
     track(client.delete('/next'));
     await advance();
     expect(cluster.stream.writeIds[0]).toEqual(exclusionId);
@@ -525,7 +525,7 @@ it('a rollback keeps the id of a write that was sent, so that it cannot be appli
   track(client.delete('/sent'));
   await advance();
   const { stream } = cluster;
-  client[INTERNALS].caller!.clusterAccess.histories.onRollback(0);
+  client[INTERNALS].caller!.clusterAccess.clusterUuids.onRollback(0);
   await advance();
   expect(cluster.stream).not.toBe(stream);
   expect(cluster.stream.writeIds).toEqual(stream.writeIds);

@@ -12,13 +12,13 @@ import type { Hello } from './session-stream.js';
  * @param attachment - The session's attachment number, if it is already attached.
  */
 export function helloOf(
-  { options, histories, seen, session }: PipelineDependencies,
+  { options, clusterUuids, seen, session }: PipelineDependencies,
   seenHere: Zxid,
   attachment?: bigint,
 ): Hello {
   const hello = {
     lastSeenZxid: options.monotonicReads ? toBigint(seen.zxid) : 0n,
-    history: histories.id,
+    history: clusterUuids.id,
     handlesRollback: true,
   };
   if (session === undefined) return hello;

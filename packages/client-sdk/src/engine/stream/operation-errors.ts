@@ -6,7 +6,7 @@ import {
   interruptedError,
   overloadedError,
   ownRefusal,
-  type CallHistory,
+  type CallAttempts,
   type Problem,
 } from '../../transport/errors/call-failure.js';
 import { toBigint } from '../../base/zxid.js';
@@ -33,15 +33,15 @@ export function isOfSession(code: string): boolean {
 }
 
 /** The state of an operation, in the form that the error builders take. */
-export function historyOf(operation: Operation): CallHistory {
-  const { path, attempts, unsettled, isWrite, body } = operation;
+export function attemptsOf(operation: Operation): CallAttempts {
+  const { path, attempts, mayBeApplied, isWrite, body } = operation;
   const command = body.kind === 'write' ? body.command.kind : undefined;
-  return { kind: isWrite ? 'write' : 'read', path, command, attempts, unsettled };
+  return { kind: isWrite ? 'write' : 'read', path, command, attempts, mayBeApplied };
 }
 
 /** The error for an operation whose pipeline was closed. */
 export function closedError(operation: Operation): ZklError {
-  return interruptedError(historyOf(operation), { abortReason: undefined }, 'closed');
+  return interruptedError(attemptsOf(operation), { abortReason: undefined }, 'closed');
 }
 
 /**
@@ -49,17 +49,17 @@ export function closedError(operation: Operation): ZklError {
  * write that was sent and not answered.
  */
 export function endedError(operation: Operation, error: ZklError): ZklError {
-  const { path, attempts, unsettled } = operation;
-  if (!unsettled) return error;
+  const { path, attempts, mayBeApplied } = operation;
+  if (!mayBeApplied) return error;
   return makeError({ code: error.code, message: error.message, outcome: 'unknown', path, attempts, cause: error });
 }
 
 export function overloaded(operation: Operation): ZklError {
-  return overloadedError(historyOf(operation));
+  return overloadedError(attemptsOf(operation));
 }
 
 export function abortedError(operation: Operation, signal: AbortSignal): ZklError {
-  return interruptedError(historyOf(operation), { abortReason: signal.reason as unknown }, 'aborted');
+  return interruptedError(attemptsOf(operation), { abortReason: signal.reason as unknown }, 'aborted');
 }
 
 /**
@@ -84,7 +84,7 @@ export function deadlineOf(
   server: number | undefined,
   delayedBy?: string,
 ): ZklError {
-  return deadlineError({ ...historyOf(operation), server }, operation, problem, delayedBy);
+  return deadlineError({ ...attemptsOf(operation), server }, operation, problem, delayedBy);
 }
 
 /** Converts an error reply on the stream into the refusal that a unary call would get. */

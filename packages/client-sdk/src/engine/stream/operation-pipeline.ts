@@ -21,7 +21,7 @@ import {
 import type { Garbled, Refusal } from '../../transport/channel/channel.js';
 import type { CallOptions } from '../../base/api/call-options.js';
 import { requireTimeout, TIMEOUT_MS_MAX } from '../shared/resolve-options.js';
-import type { HistoryChange } from '../cluster/histories.js';
+import type { HistoryChange } from '../cluster/cluster-uuids.js';
 import { PendingCalls } from './pending-calls.js';
 import { StreamConnection } from './stream-connection.js';
 import {
@@ -30,7 +30,7 @@ import {
   closedError,
   deadlineOf,
   forgottenError,
-  historyOf,
+  attemptsOf,
   isOfSession,
   overloaded,
   toRefusal,
@@ -104,7 +104,7 @@ export class OperationPipeline implements StreamConnectionEvents {
   /** Set while a stream is open whose server supports `awaitTurn`. */
   #turns: StreamTurns | undefined;
   /** By error code, what the server has said about the limits that refused this stream. */
-  #told: Record<string, string | undefined> = {};
+  #hints: Record<string, string | undefined> = {};
   #flushing = false;
   #full = false;
   #moving = false;
@@ -272,11 +272,11 @@ export class OperationPipeline implements StreamConnectionEvents {
   /**
    * Handles a switch to a new cluster UUID. Watches are registered again, and start with a reset.
    */
-  onHistory(kind: HistoryChange['kind']): void {
+  onUuidChange(kind: HistoryChange['kind']): void {
     if (this.isOpen) this.#connection.move();
-    this.watchProgress?.onHistory();
+    this.watchProgress?.onUuidChange();
     for (const operation of kind === 'replaced' ? this.#queue.takeBuilding() : []) {
-      if (!operation.settled) this.#callers.reject(operation, replacedError(historyOf(operation)));
+      if (!operation.isCallDone) this.#callers.reject(operation, replacedError(attemptsOf(operation)));
     }
     // After a restore, writes that were already sent are resent with their original numbers, so
     // they need the old client id.
@@ -294,8 +294,8 @@ export class OperationPipeline implements StreamConnectionEvents {
     this.watchProgress?.onEnd();
     for (const operation of this.#queue.takeAll()) {
       // The close of its sessions must not cancel a write that a closing client has left pending.
-      if (operation.settled || this.#options.session !== undefined) this.#identity.abandon(operation);
-      if (!operation.settled) this.#callers.reject(operation, error(operation));
+      if (operation.isCallDone || this.#options.session !== undefined) this.#identity.abandon(operation);
+      if (!operation.isCallDone) this.#callers.reject(operation, error(operation));
     }
     if (!this.#options.options.drain.closing.aborted) this.#identity.onEnd();
     this.#endTurns();
@@ -410,7 +410,7 @@ export class OperationPipeline implements StreamConnectionEvents {
   onEvents(batches: readonly WatchBatch[]): void {
     for (const { zxid } of this.#options.session ? batches : []) this.#seenHere.note(toZxid(zxid));
     for (const { failure, watchIds } of batches) {
-      if (failure && watchIds.length === 0) this.#told[failure.code] = failure.hint;
+      if (failure && watchIds.length === 0) this.#hints[failure.code] = failure.hint;
     }
     this.watchProgress?.onEvents(batches);
     this.#watches.tell(batches);
@@ -420,7 +420,7 @@ export class OperationPipeline implements StreamConnectionEvents {
     const { open, origin } = this.#connection;
     const { seen } = this.#options;
     // The server repeats it for as long as it delays the stream.
-    this.#told['THROTTLED'] &&= undefined;
+    this.#hints['THROTTLED'] &&= undefined;
     for (const reply of replies) {
       if (reply.kind === 'turn') {
         seen.note(reply.zxid);
@@ -480,7 +480,7 @@ export class OperationPipeline implements StreamConnectionEvents {
   }
 
   onDown(isServed: boolean): void {
-    this.#told = {};
+    this.#hints = {};
     this.#endTurns();
     this.#queue.onDown();
     this.exclusions.onDown();
@@ -494,8 +494,8 @@ export class OperationPipeline implements StreamConnectionEvents {
     // Credentials that were never accepted are a configuration error. Make it non-retryable, or
     // recipes would keep retrying silently.
     const isMistake = detail.code === 'CREDENTIALS_REFUSED' && this.#options.router.epoch === 0;
-    const told = isMistake ? { ...detail, retryable: false } : detail;
-    const failure = { kind: 'refused', code: '', message: '', detail: told } as const;
+    const reported = isMistake ? { ...detail, retryable: false } : detail;
+    const failure = { kind: 'refused', code: '', message: '', detail: reported } as const;
     const errorOf = (operation: Operation): unknown => this.#refusalError(operation, failure, address);
     if (detail.code === 'NO_AUTH' || detail.code === 'CREDENTIALS_REFUSED') {
       // A session keeps retrying until it expires, in case the policy gets fixed.
@@ -522,7 +522,7 @@ export class OperationPipeline implements StreamConnectionEvents {
   }
 
   onGarbled(failure: Garbled, address: string): void {
-    this.#giveUpWaiting((operation) => garbledError(historyOf(operation), failure, address));
+    this.#giveUpWaiting((operation) => garbledError(attemptsOf(operation), failure, address));
   }
 
   isWaiting(): boolean {
@@ -566,7 +566,7 @@ export class OperationPipeline implements StreamConnectionEvents {
   /** Handles an error reply. Returns false if the stream was closed to resend the operation. */
   #onFailure(operation: Operation, reply: ErrorResult | RefusedReply): boolean {
     const { body } = operation;
-    const refusal = toRefusal(reply, this.#told[reply.code]);
+    const refusal = toRefusal(reply, this.#hints[reply.code]);
     const isRetryable = refusal.retryable && !isToldAtOnce(refusal.failure);
     if (body.kind === 'control') {
       this.#answered(operation, reply);
@@ -575,8 +575,8 @@ export class OperationPipeline implements StreamConnectionEvents {
         this.#retryAfter(reply.code, refusal.failure);
       return true;
     }
-    if (refusal.outcome === 'rejected') operation.unsettled = operation.unsettledBefore;
-    if (isRetryable && !(operation.settled && body.kind === 'read')) {
+    if (refusal.outcome === 'rejected') operation.mayBeApplied = operation.mayBeAppliedBefore;
+    if (isRetryable && !(operation.isCallDone && body.kind === 'read')) {
       // The refusal of a write with an unknown outcome opens no gap, but has the same cost.
       if (reply.code === 'OUT_OF_ORDER') for (const held of this.#queue.inFlight) this.#queue.pacer.onHeld(held, false);
       // The writes behind this one will be refused as out of order, so resend them all, starting
@@ -590,11 +590,11 @@ export class OperationPipeline implements StreamConnectionEvents {
       return false;
     }
     this.#answered(operation, reply);
-    if (!operation.settled) this.#callers.reject(operation, this.#refusalError(operation, refusal.failure));
+    if (!operation.isCallDone) this.#callers.reject(operation, this.#refusalError(operation, refusal.failure));
     if (isOfSession(reply.code) && this.#options.session?.onRefused(reply.code) === true) return false;
     // If an earlier attempt may have been applied, so may the writes behind it. They must keep
     // their numbers then, because with new numbers they could be applied twice.
-    if (operation.isWrite && reply.kind === 'refused' && !operation.unsettled) {
+    if (operation.isWrite && reply.kind === 'refused' && !operation.mayBeApplied) {
       this.#gap ??= { number: operation.requestId, code: reply.code };
     }
     return true;
@@ -613,7 +613,7 @@ export class OperationPipeline implements StreamConnectionEvents {
     const gap = this.#gap;
     if (gap === undefined || operation.body.kind === 'control') return false;
     if (!operation.isWrite && gap.held === undefined) return false;
-    operation.unsettled = operation.unsettledBefore = false;
+    operation.mayBeApplied = operation.mayBeAppliedBefore = false;
     const isRefused = reply.kind === 'refused';
     if (isRefused && reply.code === 'NO_AUTH') return false;
     // Only a held write, such as a delete, could remove the cause before this write is resent.
@@ -646,7 +646,7 @@ export class OperationPipeline implements StreamConnectionEvents {
    */
   #renumber(): void {
     for (const operation of this.#queue.takeDoubtful()) {
-      if (!operation.settled) this.#callers.reject(operation, forgottenError(operation));
+      if (!operation.isCallDone) this.#callers.reject(operation, forgottenError(operation));
     }
     this.#connection.move(true);
     this.#identity.renew();
@@ -662,12 +662,12 @@ export class OperationPipeline implements StreamConnectionEvents {
 
   /** Rejects all operations that are waiting to be sent. */
   #giveUpWaiting(errorOf: (operation: Operation) => unknown): void {
-    for (const operation of this.#queue.waiting) if (!operation.settled) this.#giveUp(operation, errorOf(operation));
+    for (const operation of this.#queue.waiting) if (!operation.isCallDone) this.#giveUp(operation, errorOf(operation));
   }
 
   /** Rejects an operation that has no reply yet. */
   #giveUp(operation: Operation, error: unknown): void {
-    if (operation.settled) return;
+    if (operation.isCallDone) return;
     this.#callers.reject(operation, error);
     this.progress.onAbandoned(operation);
     // An operation in flight stays until its reply arrives. A numbered write stays queued, because
@@ -701,13 +701,13 @@ export class OperationPipeline implements StreamConnectionEvents {
 
   #onDue(operation: Operation): void {
     const { problem, pinned } = this.#connection;
-    const delayedBy = this.#told['THROTTLED'] ?? (this.isTransferring() ? BEHIND_TRANSFER : undefined);
+    const delayedBy = this.#hints['THROTTLED'] ?? (this.isTransferring() ? BEHIND_TRANSFER : undefined);
     this.#giveUp(operation, deadlineOf(operation, problem, pinned, delayedBy));
   }
 
   #refusalError(operation: Operation, failure: Refusal, address = `server ${this.#connection.origin.serverId}`) {
     const known = valueError(operation, failure.detail?.code, this.#writer.sizes);
-    return known ?? refusalError({ ...historyOf(operation), root: this.#options.options.chroot }, failure, address);
+    return known ?? refusalError({ ...attemptsOf(operation), root: this.#options.options.chroot }, failure, address);
   }
 
   #learnEpoch(): void {

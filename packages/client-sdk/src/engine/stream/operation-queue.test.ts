@@ -42,7 +42,7 @@ function twoSent() {
 describe('writes that were sent, and wait to be sent again', () => {
   it('end when nobody waits for any of them: their numbers are free', () => {
     const { queue, first, second } = twoSent();
-    first.settled = second.settled = true;
+    first.isCallDone = second.isCallDone = true;
     expect(queue.removeGivenUp()).toEqual([first, second]);
     expect(queue.hasNumbers).toBe(false);
   });
@@ -50,7 +50,7 @@ describe('writes that were sent, and wait to be sent again', () => {
   it('keep their numbers while one before them is in flight again: its answer counts for the old numbers (world, seed 3024)', () => {
     const { queue, first, second } = twoSent();
     queue.onSent(first);
-    second.settled = true;
+    second.isCallDone = true;
     expect(queue.removeGivenUp()).toEqual([]);
     expect(queue.nextToSend()).toBe(second);
     queue.onAnswered(first);

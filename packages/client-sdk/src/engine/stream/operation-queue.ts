@@ -115,7 +115,7 @@ export class OperationQueue {
     for (const operation of this.inFlight) {
       // Drop control operations, and reads whose caller has given up.
       operation.inFlight = false;
-      const isOver = operation.body.kind === 'control' || (operation.settled && !operation.isWrite);
+      const isOver = operation.body.kind === 'control' || (operation.isCallDone && !operation.isWrite);
       if (isOver) this.inFlight.remove(operation);
       else this.#countWaiting(operation, 1);
     }
@@ -128,7 +128,7 @@ export class OperationQueue {
 
   /** The server has guaranteed that no attempt on the current stream was or will be applied. */
   onNothingApplied(): void {
-    for (const operation of this.inFlight) operation.unsettled = operation.unsettledBefore;
+    for (const operation of this.inFlight) operation.mayBeApplied = operation.mayBeAppliedBefore;
   }
 
   /** The writes whose every attempt was refused, and that have no time left for another. */
@@ -138,8 +138,8 @@ export class OperationQueue {
       if (!operation.isWrite) continue;
       // Writes that were already sent come first.
       if (operation.requestId === 0) break;
-      const { unsettled, settled, deadlineAtMs, timeoutMs } = operation;
-      if (!unsettled && !settled && isTooLate(deadlineAtMs - nowMs, timeoutMs)) late.push(operation);
+      const { mayBeApplied, isCallDone, deadlineAtMs, timeoutMs } = operation;
+      if (!mayBeApplied && !isCallDone && isTooLate(deadlineAtMs - nowMs, timeoutMs)) late.push(operation);
     }
     return late;
   }
@@ -149,8 +149,8 @@ export class OperationQueue {
     const doubtful: Operation[] = [];
     for (const list of [this.inFlight, this.waiting]) {
       for (const operation of list) {
-        const isSettled = operation.inFlight ? !operation.unsettledBefore : !operation.unsettled;
-        if (!operation.isWrite || isSettled) continue;
+        const isDoubtful = operation.inFlight ? operation.mayBeAppliedBefore : operation.mayBeApplied;
+        if (!operation.isWrite || !isDoubtful) continue;
         if (operation.inFlight) this.onAnswered(operation);
         else this.remove(operation);
         doubtful.push(operation);
@@ -166,8 +166,8 @@ export class OperationQueue {
   forgetNumbers(): void {
     for (const operation of this.waiting) {
       operation.requestId = 0;
-      operation.unsettled = operation.unsettledBefore = false;
-      if (operation.settled) this.remove(operation);
+      operation.mayBeApplied = operation.mayBeAppliedBefore = false;
+      if (operation.isCallDone) this.remove(operation);
     }
   }
 
@@ -184,7 +184,7 @@ export class OperationQueue {
       // Reads are mixed in with the writes, and have no numbers.
       if (!operation.isWrite) continue;
       if (operation.requestId === 0) break;
-      if (!operation.settled) return [];
+      if (!operation.isCallDone) return [];
       given.push(operation);
     }
     for (const operation of given) this.remove(operation);

@@ -82,12 +82,12 @@ export class OperationWriter {
     const { identity, session, seen } = this.#options;
     operation.attempts += 1;
     if (body.kind === 'write') {
-      operation.unsettledBefore = operation.unsettled;
-      operation.unsettled = true;
+      operation.mayBeAppliedBefore = operation.mayBeApplied;
+      operation.mayBeApplied = true;
       if (operation.requestId === 0) operation.requestId = identity.take(nowMs);
       const writeId = identity.writeId(operation.requestId);
       appendClientWrite(
-        operation.settled ? NO_CHANGE : body.command,
+        operation.isCallDone ? NO_CHANGE : body.command,
         { writeId, session, ordered: true },
         this.#writer,
       );
@@ -112,7 +112,7 @@ export class OperationWriter {
   #takeBack(operation: Operation, start: number, isNew: boolean): void {
     this.#writer.length = start;
     operation.attempts -= 1;
-    operation.unsettled = operation.unsettledBefore;
+    operation.mayBeApplied = operation.mayBeAppliedBefore;
     if (!isNew) return;
     operation.requestId = 0;
     this.#options.identity.giveBack();

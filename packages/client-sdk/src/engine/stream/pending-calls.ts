@@ -2,7 +2,7 @@ import type { Reply } from '@zkl/wire';
 import { GarbledReply } from '../cluster/question.js';
 import { onAbort } from '../../base/signals/on-abort.js';
 import { Deadlines } from './deadlines.js';
-import { historyOf } from './operation-errors.js';
+import { attemptsOf } from './operation-errors.js';
 import type { Operation, Origin } from '../shared/operation.js';
 import { garbledError } from '../../transport/errors/call-failure.js';
 import { recaptureStack } from '../../base/api/zkl-error.js';
@@ -17,7 +17,7 @@ export interface PendingCallsEvents {
 
 /**
  * The calls that await an operation of a pipeline. Each waits until the reply, its deadline or its
- * abort signal, whichever comes first. The operation is then `settled`.
+ * abort signal, whichever comes first. That sets `isCallDone`.
  */
 export class PendingCalls {
   readonly #events: PendingCallsEvents;
@@ -49,14 +49,14 @@ export class PendingCalls {
 
   /** Rejects an operation that was never added. */
   refuse(operation: Operation, error: unknown): void {
-    operation.settled = true;
+    operation.isCallDone = true;
     operation.observed?.onEnd(operation.attempts, error);
     this.#reject(operation, error);
   }
 
   /** Resolves an operation with its reply, unless it has already settled. */
   deliver(operation: Operation, reply: Reply, origin: Origin): void {
-    if (operation.settled) return;
+    if (operation.isCallDone) return;
     if (operation.body.kind === 'control') {
       operation.toResult(reply, origin);
       return;
@@ -67,7 +67,7 @@ export class PendingCalls {
     } catch (error) {
       if (!(error instanceof GarbledReply)) return this.reject(operation, error);
       const failure = { kind: 'garbled', reason: error.message, cause: undefined } as const;
-      return this.reject(operation, garbledError(historyOf(operation), failure, String(origin.serverId)));
+      return this.reject(operation, garbledError(attemptsOf(operation), failure, String(origin.serverId)));
     }
     this.#settle(operation);
     // Calls settle in order, so a result must not overtake a delayed error.
@@ -103,7 +103,7 @@ export class PendingCalls {
   }
 
   #settle(operation: Operation, error?: unknown): void {
-    operation.settled = true;
+    operation.isCallDone = true;
     operation.observed?.onEnd(operation.attempts, error);
     this.#deadlines.remove(operation);
     if (operation.signal !== undefined) {

@@ -4,7 +4,7 @@ import type { Reply } from '@zkl/wire';
 import type { Failure } from '../../transport/errors/call-failure.js';
 import type { ResolvedOptions } from '../shared/resolve-options.js';
 import type { Endpoint } from '../cluster/endpoint.js';
-import type { Histories } from '../cluster/histories.js';
+import type { ClusterUuids } from '../cluster/cluster-uuids.js';
 import type { ClusterView, Route, Router } from '../cluster/router.js';
 import type { Traffic } from '../cluster/connection-pair.js';
 import type { ExchangeDependencies } from './exchange-stream.js';
@@ -18,7 +18,7 @@ import type { ClientActivity } from './pipeline-progress.js';
 export interface StreamConnectionDependencies {
   readonly options: ResolvedOptions;
   readonly router: Router;
-  readonly histories: Histories;
+  readonly clusterUuids: ClusterUuids;
   /** Whether to send individual requests, because streams are disabled or unsupported. */
   readonly byRequests: boolean;
   readonly traffic: Traffic;

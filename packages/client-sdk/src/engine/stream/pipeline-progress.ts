@@ -59,9 +59,9 @@ export class PipelineProgress {
    * Once a later call is answered, a write that was sent has its reply too, or is among the
    * client's `abandonedWrites`.
    */
-  onAbandoned({ delaysHandovers, unsettled, position }: Operation): void {
+  onAbandoned({ delaysHandovers, mayBeApplied, position }: Operation): void {
     if (position === this.#lastWrite) this.#lastWrite = undefined;
-    if (delaysHandovers && unsettled) this.#abandonedWrite = Math.max(this.#abandonedWrite, position);
+    if (delaysHandovers && mayBeApplied) this.#abandonedWrite = Math.max(this.#abandonedWrite, position);
   }
 
   onAnswered({ body, position }: Operation): void {

@@ -4,12 +4,12 @@ import type { Origin } from '../shared/operation.js';
 import type { StreamConnectionDependencies } from './pipeline-dependencies.js';
 
 /** Whether the client prefers the leader, and the leader is another server that it can use now. */
-export function shouldMoveToLeader({ router, histories }: StreamConnectionDependencies, origin: Origin): boolean {
+export function shouldMoveToLeader({ router, clusterUuids }: StreamConnectionDependencies, origin: Origin): boolean {
   const { leaderId, preference } = router;
   if (!preference.prefersLeader || leaderId === 0 || leaderId === origin.serverId) return false;
   const leader = router.byServerId(leaderId);
   // Stay until the leader's address is verified: a different cluster might respond there.
-  return leader?.healthyAt(performance.now()) === true && histories.vouchesFor(leader);
+  return leader?.healthyAt(performance.now()) === true && clusterUuids.vouchesFor(leader);
 }
 
 /**
@@ -19,10 +19,10 @@ export function shouldMoveToLeader({ router, histories }: StreamConnectionDepend
  * @param onVerified - Called when such a stream can move.
  */
 export function preferLeaderForWatch(
-  { router, histories }: StreamConnectionDependencies,
+  { router, clusterUuids }: StreamConnectionDependencies,
   onVerified: () => void,
 ): void {
   const leader = router.preference.prefersLeader ? undefined : router.byServerId(router.leaderId);
   router.preference.preferAlways();
-  if (leader?.isProven === false) void histories.prove(leader).then(onVerified);
+  if (leader?.isProven === false) void clusterUuids.prove(leader).then(onVerified);
 }

@@ -62,7 +62,7 @@ class SessionQueue extends OperationQueue {
     if (operation === this.waiting.first) this.#window.leave(this.#retry);
     super.remove(operation);
     // The operations behind a write that has timed out may not need the window.
-    if (operation.settled) this.#retry();
+    if (operation.isCallDone) this.#retry();
   }
 
   override onSent(operation: Operation): void {

@@ -45,7 +45,7 @@ export class StreamConnection {
   #openingAtMs = 0;
   /** After a server's shutdown even an idle client reconnects, to learn of further new members. */
   #followsMembers = false;
-  /** The value of `Histories.changes` when the stream was opened. */
+  /** The value of `ClusterUuids.changes` when the stream was opened. */
   #changes = 0;
   /** When the last move ended. Infinity until then, or slow handshakes would move it forever. */
   #movedAtMs = Number.NEGATIVE_INFINITY;
@@ -243,7 +243,7 @@ export class StreamConnection {
     if (!byRequests && channel.openStream === undefined) return this.#events.onUnsupported();
     this.#state = 'opening';
     this.#openingAtMs = performance.now();
-    this.#changes = this.#dependencies.histories.changes;
+    this.#changes = this.#dependencies.clusterUuids.changes;
     this.#endpoint = endpoint;
     this.#connection = connection;
     this.#token = this.#dependencies.options.tokens?.tokenFor(endpoint.url);
@@ -263,13 +263,13 @@ export class StreamConnection {
       onMet: (header, clockMs) => {
         this.#events.onClock(clockMs);
         this.#connection.answered();
-        if (!this.#dependencies.histories.admits(endpoint, header)) return this.#onOtherHistory(endpoint);
+        if (!this.#dependencies.clusterUuids.admits(endpoint, header)) return this.#onOtherUuid(endpoint);
         this.origin = { serverId: header.serverId, leaderId: header.leaderId };
         this.#dependencies.onView(endpoint, header);
       },
       onLeader: ({ leaderId, epoch, history, membersZxid, members }) => {
         const { serverId } = this.origin;
-        if (!this.#dependencies.histories.admits(endpoint, { history })) return this.#onOtherHistory(endpoint);
+        if (!this.#dependencies.clusterUuids.admits(endpoint, { history })) return this.#onOtherUuid(endpoint);
         this.origin = { serverId, leaderId };
         this.#dependencies.onView(endpoint, { serverId, leaderId, epoch, membersZxid, sentMembers: members });
       },
@@ -292,15 +292,15 @@ export class StreamConnection {
 
   #onWelcome(endpoint: Endpoint, welcome: AttachWelcome): void {
     const { header } = welcome;
-    const { histories } = this.#dependencies;
+    const { clusterUuids } = this.#dependencies;
     if (header === undefined) return this.garbled('The Welcome message of the session stream has no header');
-    if (!histories.admits(endpoint, header)) return this.#onOtherHistory(endpoint);
+    if (!clusterUuids.admits(endpoint, header)) return this.#onOtherUuid(endpoint);
     if (endpoint.isProven) return this.#begin(endpoint, welcome, header);
     const stream = this.#stream;
-    void histories.prove(endpoint).then((failure) => {
+    void clusterUuids.prove(endpoint).then((failure) => {
       if (this.#stream !== stream) return;
       if (failure === undefined) this.#begin(endpoint, welcome, header);
-      else if (failure.kind === 'other') this.#onOtherHistory(endpoint);
+      else if (failure.kind === 'other') this.#onOtherUuid(endpoint);
       else this.#onSilent(endpoint);
     });
   }
@@ -375,8 +375,8 @@ export class StreamConnection {
     const { detail } = refusal;
     if (endpoint.pair?.onRefused(this.#connection, detail?.code)) return this.#connectIfWanted();
     this.#dependencies.options.tokens?.onRefused(detail?.code);
-    if (detail?.rolledBack === true) this.#dependencies.histories.onRollback(this.#changes);
-    if (detail?.code === 'OTHER_HISTORY') return this.#onOtherHistory(endpoint, refusal);
+    if (detail?.rolledBack === true) this.#dependencies.clusterUuids.onRollback(this.#changes);
+    if (detail?.code === 'OTHER_HISTORY') return this.#onOtherUuid(endpoint, refusal);
     if (detail !== undefined && !detail.retryable && this.#events.onRefused(detail, endpoint.address)) return;
     this.#rounds.note(endpoint.address, refusal);
     this.#dependencies.router.refused(endpoint, detail?.leaderId ?? 0);
@@ -385,17 +385,17 @@ export class StreamConnection {
   }
 
   /** Handles a different cluster UUID: reconnects once the client has decided which to use. */
-  #onOtherHistory(endpoint: Endpoint, refusal = otherHistoryRefusal()): void {
-    const { histories } = this.#dependencies;
-    const { changes } = histories;
+  #onOtherUuid(endpoint: Endpoint, refusal = otherHistoryRefusal()): void {
+    const { clusterUuids } = this.#dependencies;
+    const { changes } = clusterUuids;
     this.#drop();
     this.#rounds.note(endpoint.address, refusal);
     this.#rounds.tried.add(endpoint);
     if (this.#state !== 'idle') return;
     this.#state = 'finding';
-    void histories.settle(endpoint).then(() => {
+    void clusterUuids.settle(endpoint).then(() => {
       if (this.#state !== 'finding') return;
-      if (histories.changes !== changes) this.#rounds.tried.clear();
+      if (clusterUuids.changes !== changes) this.#rounds.tried.clear();
       this.#state = 'idle';
       this.#connectIfWanted();
     });

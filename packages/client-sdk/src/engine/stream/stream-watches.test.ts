@@ -43,8 +43,8 @@ function start() {
         told.push(`${name} ${zxid}`);
         hooks.onBatch?.();
       },
-      joinRun: () => false,
-      leaveRun: () => undefined,
+      joinGroup: () => false,
+      leaveGroup: () => undefined,
       onCut: () => told.push(`${name} cut`),
       onEnd: (error) => told.push(`${name} ended: ${(error as Error).message}`),
     };

@@ -54,11 +54,11 @@ export class StreamWatches {
 
   /** Whether the server is sending a snapshot, which a new stream would have to start again. */
   get isLoading(): boolean {
-    return [...this.#wires.values()].some((wire) => wire.stands && wire.isLoading);
+    return [...this.#wires.values()].some((wire) => wire.isRegistered && wire.isLoading);
   }
 
   isCurrent({ wire }: StreamWatch): boolean {
-    return wire?.stands === true && (this.#clockMs === 0 || performance.now() - wire.completeAtMs < LAG_MS_MAX);
+    return wire?.isRegistered === true && (this.#clockMs === 0 || performance.now() - wire.completeAtMs < LAG_MS_MAX);
   }
 
   /** Takes the clock reading in a server's welcome as the reference for its later readings. */
@@ -126,7 +126,7 @@ export class StreamWatches {
   }
 
   #put(wire: WireWatch): void {
-    wire.stands = false;
+    wire.isRegistered = false;
     const request = wire.begin();
     if (request === undefined) return;
     this.#dependencies.send({ kind: 'watch', watch: { ...request, id: wire.id } }, ({ kind, zxid }) => {
@@ -143,7 +143,7 @@ export class StreamWatches {
     const firsts = new Map<string, WireWatch>();
     for (const id of ids) {
       const wire = this.#wires.get(id);
-      if (wire?.stands !== true) continue;
+      if (wire?.isRegistered !== true) continue;
       const first = firsts.get(wire.key);
       if (first === undefined) firsts.set(wire.key, wire);
       else {
@@ -158,8 +158,8 @@ export class StreamWatches {
     const wire = this.#wires.get(id);
     if (wire === undefined) return;
     if (detail.retryable) return this.#put(wire);
-    const history = { kind: 'read', path: undefined, attempts: 1, unsettled: false } as const;
-    this.#end(wire, refusalError(history, { kind: 'refused', code: '', message: '', detail }, 'the server'));
+    const call = { kind: 'read', path: undefined, attempts: 1, mayBeApplied: false } as const;
+    this.#end(wire, refusalError(call, { kind: 'refused', code: '', message: '', detail }, 'the server'));
   }
 
   #end(wire: WireWatch, error: unknown): void {

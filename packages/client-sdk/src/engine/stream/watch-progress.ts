@@ -46,7 +46,7 @@ export class WatchProgress {
     for (const { zxid } of batches) if (zxid > this.#eventZxid) this.#eventZxid = zxid;
   }
 
-  onHistory(): void {
+  onUuidChange(): void {
     this.#eventZxid = 0n;
   }
 

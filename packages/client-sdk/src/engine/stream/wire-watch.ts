@@ -19,9 +19,9 @@ export interface StreamWatch {
    * Joins a group of listeners at the same position. Returns false if the watch has no idle
    * listener, or is at a different position.
    */
-  joinRun(run: ListenerGroup): boolean;
+  joinGroup(group: ListenerGroup): boolean;
   /** Leaves its listener group, if it is in one. */
-  leaveRun(): void;
+  leaveGroup(): void;
   /** The watch is about to be registered again from its last position. */
   onCut(): void;
   /** The server refused the watch, or the pipeline has ended with this error. */
@@ -35,13 +35,13 @@ export interface StreamWatch {
 export class WireWatch {
   readonly id: number;
   readonly key: string;
-  /** The watches that are notified individually. All others are in the listener group `#run`. */
-  readonly singly: Set<StreamWatch>;
-  /** Most registrations serve one watch. Until there are more, this is `singly`, with no group. */
+  /** The watches that are notified individually. All others are in `#group`. */
+  readonly ungrouped: Set<StreamWatch>;
+  /** Most registrations serve one watch. Until there are more, this is `ungrouped` itself. */
   #watches: Set<StreamWatch>;
-  #run: ListenerGroup | undefined;
+  #group: ListenerGroup | undefined;
   /** The server has confirmed the registration on the current stream. */
-  stands = false;
+  isRegistered = false;
   /** A snapshot was requested or has begun, and its last part has not arrived. */
   isLoading = false;
   /** Every change that the server had applied by this `performance.now()` time has arrived. */
@@ -50,7 +50,7 @@ export class WireWatch {
   constructor(id: number, watch: StreamWatch) {
     this.id = id;
     this.key = watch.sameKey;
-    this.#watches = this.singly = new Set<StreamWatch>().add(watch);
+    this.#watches = this.ungrouped = new Set<StreamWatch>().add(watch);
     watch.wire = this;
   }
 
@@ -60,7 +60,7 @@ export class WireWatch {
 
   /** Returns the options for registering from the watches' common position. */
   begin(): Omit<WatchOptions, 'id'> | undefined {
-    this.#run?.dissolve();
+    this.#group?.dissolve();
     for (const watch of this.#watches) watch.onCut();
     const [any] = this.#watches;
     const request = any?.request();
@@ -71,7 +71,7 @@ export class WireWatch {
   }
 
   onStanding(at: bigint): void {
-    this.stands = true;
+    this.isRegistered = true;
     for (const watch of this.#watches) watch.onStanding(at);
   }
 
@@ -79,32 +79,32 @@ export class WireWatch {
   tell(batch: SharedBatch, sentAtMs = this.completeAtMs): void {
     this.completeAtMs = sentAtMs;
     this.isLoading = batch.batch.snapshot?.last === false;
-    const run = this.#run;
-    if (run !== undefined && run.size > 0) this.#tellRun(run, batch);
-    if (this.singly.size === 0) return;
-    for (const watch of this.singly) {
+    const group = this.#group;
+    if (group !== undefined && group.size > 0) this.#tellGroup(group, batch);
+    if (this.ungrouped.size === 0) return;
+    for (const watch of this.ungrouped) {
       watch.onBatch(batch);
-      if (run !== undefined && watch.joinRun(run)) this.singly.delete(watch);
+      if (group !== undefined && watch.joinGroup(group)) this.ungrouped.delete(watch);
     }
   }
 
   /** Takes over the watches of another registration that is at the same position. */
   takeOver(other: WireWatch): void {
-    other.#run?.dissolve();
-    if (this.#run === undefined) this.#watches = new Set(this.singly);
-    this.#run ??= new ListenerGroup();
+    other.#group?.dissolve();
+    if (this.#group === undefined) this.#watches = new Set(this.ungrouped);
+    this.#group ??= new ListenerGroup();
     for (const watch of other.#watches) {
       watch.wire = this;
       this.#watches.add(watch);
-      this.singly.add(watch);
+      this.ungrouped.add(watch);
     }
   }
 
   remove(watch: StreamWatch): void {
     watch.wire = undefined;
-    watch.leaveRun();
+    watch.leaveGroup();
     this.#watches.delete(watch);
-    this.singly.delete(watch);
+    this.ungrouped.delete(watch);
   }
 
   end(error: unknown): void {
@@ -114,15 +114,15 @@ export class WireWatch {
     }
   }
 
-  #tellRun(run: ListenerGroup, shared: SharedBatch): void {
+  #tellGroup(group: ListenerGroup, shared: SharedBatch): void {
     const { batch } = shared;
     // Dissolve the group for a snapshot, which each watch assembles itself, and for a batch of
     // several events, because a listener may return a promise between them.
-    if (batch.snapshot !== undefined || batch.events.length > 1) return run.dissolve();
-    const step = run.any?.stepOf(shared, run.told);
+    if (batch.snapshot !== undefined || batch.events.length > 1) return group.dissolve();
+    const step = group.any?.stepOf(shared, group.told);
     if (step === undefined) return;
     const [event] = step.kind === 'events' ? step.events : [];
-    if (event === undefined) run.pass(step.zxid);
-    else run.tell(event, step.zxid);
+    if (event === undefined) group.pass(step.zxid);
+    else group.tell(event, step.zxid);
   }
 }

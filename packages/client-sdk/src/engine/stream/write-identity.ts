@@ -59,7 +59,7 @@ export class WriteIdentity {
 
   /** Records that a write has no result in the log, and will not be resent. */
   abandon(write: Operation): void {
-    if (write.unsettled) this.#abandoned.add(this.#clientId, write);
+    if (write.mayBeApplied) this.#abandoned.add(this.#clientId, write);
   }
 
   /** Switches to a new client id if that is safe, and otherwise skips all assigned numbers. */

@@ -181,7 +181,7 @@ it('the late error of an aborted write does not affect the next call', async () 
 it('a rollback that another stream reports replaces the stream, and the id of an idle client', async () => {
   const { cluster, client, expectNewId } = await start();
   const old = cluster.stream;
-  client[INTERNALS].caller!.clusterAccess.histories.onRollback(0);
+  client[INTERNALS].caller!.clusterAccess.clusterUuids.onRollback(0);
   track(client.delete('/a'));
   await advance();
   expect(old.isClosed).toBe(true);

@@ -68,7 +68,7 @@ describe('writes and what a server takes', () => {
     expect(refused[0]?.message).toContain('1048576');
     expect(refused[1]?.message).toContain('4194304');
     expect([first.requestId, large.requestId, last.requestId]).toEqual([1, 0, 2]);
-    expect([large.attempts, large.unsettled]).toEqual([0, false]);
+    expect([large.attempts, large.mayBeApplied]).toEqual([0, false]);
     expect(messages.reduce((sum, { writes }) => sum + writes, 0)).toBe(2);
   });
 

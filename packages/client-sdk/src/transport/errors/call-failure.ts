@@ -23,7 +23,7 @@ export interface Problem {
 }
 
 /** A call and its attempts so far. */
-export interface CallHistory {
+export interface CallAttempts {
   readonly kind: 'read' | 'write';
   readonly path: string | undefined;
   /** The kind of the command, if the call is a write on a stream. */
@@ -34,12 +34,12 @@ export interface CallHistory {
   readonly root?: string;
   attempts: number;
   /** Some attempt may have been applied, or may still be. */
-  unsettled: boolean;
+  mayBeApplied: boolean;
 }
 
 /** The initial state of a read that has not been sent yet. */
-export function historyOfRead(path: string | undefined): CallHistory {
-  return { kind: 'read', path, attempts: 0, unsettled: false };
+export function attemptsOfRead(path: string | undefined): CallAttempts {
+  return { kind: 'read', path, attempts: 0, mayBeApplied: false };
 }
 
 /**
@@ -72,34 +72,34 @@ export function isOfAnyServer(code: string): boolean {
   return WAIT_CODES.has(code) || code === 'OUT_OF_ORDER';
 }
 
-function outcomeOf(history: CallHistory): ErrorOutcome {
-  return history.kind === 'write' && history.unsettled ? 'unknown' : 'rejected';
+function outcomeOf(call: CallAttempts): ErrorOutcome {
+  return call.kind === 'write' && call.mayBeApplied ? 'unknown' : 'rejected';
 }
 
 /** The error for a server's refusal that is not retried. */
-export function refusalError(history: CallHistory, refusal: Refusal, address: string): ZklError {
+export function refusalError(call: CallAttempts, refusal: Refusal, address: string): ZklError {
   const { detail } = refusal;
   const code = detail === undefined || detail.code === '' ? 'PROTOCOL' : detail.code;
   // A rejection that was ordered in the log under the write's number is the write's final result.
   // Any other refusal says nothing about an earlier attempt whose response was lost.
   const ordered = detail !== undefined && detail.zxid !== 0n && detail.outcome === Outcome.REJECTED;
-  const unknown = !ordered && (history.unsettled || detail?.outcome !== Outcome.REJECTED);
-  const path = detail !== undefined && detail.path !== '' ? withoutRoot(detail.path, history.root) : history.path;
+  const unknown = !ordered && (call.mayBeApplied || detail?.outcome !== Outcome.REJECTED);
+  const path = detail !== undefined && detail.path !== '' ? withoutRoot(detail.path, call.root) : call.path;
   const text = refusalText(code, path, {
     told: refusal.message,
     hint: detail?.hint,
-    command: path === history.path ? history.command : undefined,
+    command: path === call.path ? call.command : undefined,
     address,
-    root: history.root,
+    root: call.root,
   });
   return makeError({
     ...text,
     code,
-    outcome: history.kind === 'write' && unknown ? 'unknown' : 'rejected',
+    outcome: call.kind === 'write' && unknown ? 'unknown' : 'rejected',
     retryable: detail?.retryable,
     path,
     zxid: detail !== undefined && detail.zxid !== 0n ? detail.zxid : undefined,
-    attempts: history.attempts,
+    attempts: call.attempts,
   });
 }
 
@@ -108,15 +108,15 @@ function withoutRoot(path: string, root = ''): string {
 }
 
 /** The error for a call that was meant for a cluster UUID which has been replaced. */
-export function replacedError(history: CallHistory): ZklError {
+export function replacedError(call: CallAttempts): ZklError {
   return makeError({
     code: 'OTHER_HISTORY',
     message: "The cluster's data were restored or replaced before a response arrived",
-    outcome: outcomeOf(history),
+    outcome: outcomeOf(call),
     retryable: true,
-    path: history.path,
+    path: call.path,
     hint: 'Re-read the data that the call depends on before you retry',
-    attempts: history.attempts,
+    attempts: call.attempts,
   });
 }
 
@@ -141,79 +141,79 @@ export function ownRefusal(code: string, hint: string, retryable = true): Refusa
 }
 
 /** The error after too many invalid responses. */
-export function garbledError(history: CallHistory, failure: Garbled, address: string): ZklError {
+export function garbledError(call: CallAttempts, failure: Garbled, address: string): ZklError {
   return makeError({
     code: 'PROTOCOL',
     message: `${address} does not respond like a zkl server: ${lowerFirst(failure.reason)}`,
-    outcome: outcomeOf(history),
-    path: history.path,
+    outcome: outcomeOf(call),
+    path: call.path,
     hint: 'Check that the endpoint is the client port of a zkl server, and check any proxy in between',
-    attempts: history.attempts,
+    attempts: call.attempts,
     cause: failure.cause,
   });
 }
 
 /** The error for a call whose last attempt has failed. */
-export function failureError(history: CallHistory, failure: Failure, address: string): ZklError {
+export function failureError(call: CallAttempts, failure: Failure, address: string): ZklError {
   switch (failure.kind) {
     case 'refused':
-      return refusalError(history, failure, address);
+      return refusalError(call, failure, address);
     case 'garbled':
-      return garbledError(history, failure, address);
+      return garbledError(call, failure, address);
     case 'lost':
-      return connectionLossError(history, failure, `${address} could not be reached`);
+      return connectionLossError(call, failure, `${address} could not be reached`);
     case 'slow':
       return makeError({
         code: 'TIMEOUT',
         message: `${address} did not respond`,
-        outcome: outcomeOf(history),
+        outcome: outcomeOf(call),
         retryable: true,
-        path: history.path,
-        attempts: history.attempts,
+        path: call.path,
+        attempts: call.attempts,
       });
   }
 }
 
-function connectionLossError(history: CallHistory, failure: Failure & { kind: 'lost' }, what: string): ZklError {
+function connectionLossError(call: CallAttempts, failure: Failure & { kind: 'lost' }, what: string): ZklError {
   const { cause } = failure;
   const why = cause instanceof Error && cause.message !== '' ? ` (${cause.message})` : '';
   return makeError({
     code: 'CONNECTION_LOSS',
     message: `${what}: ${lowerFirst(failure.reason)}${why}`,
-    outcome: outcomeOf(history),
+    outcome: outcomeOf(call),
     retryable: true,
-    path: history.path,
+    path: call.path,
     hint: 'Check that the servers are running and that the endpoints are correct',
     variant: failure.variant,
-    attempts: history.attempts,
+    attempts: call.attempts,
     cause,
   });
 }
 
 /** The error for a call that was aborted, or whose client was closed. */
 export function interruptedError(
-  history: CallHistory,
+  call: CallAttempts,
   context: Pick<CallContext, 'abortReason'>,
   by: 'aborted' | 'closed',
 ): ZklError {
   return makeError({
     code: by === 'aborted' ? 'ABORTED' : 'CLIENT_CLOSED',
     message: by === 'aborted' ? 'The call was aborted' : 'The client was closed',
-    outcome: outcomeOf(history),
-    path: history.path,
-    attempts: history.attempts,
+    outcome: outcomeOf(call),
+    path: call.path,
+    attempts: call.attempts,
     cause: by === 'aborted' ? context.abortReason : undefined,
   });
 }
 
 /** The error for a call that does not fit into the client's queue. */
-export function overloadedError(history: CallHistory): ZklError {
+export function overloadedError(call: CallAttempts): ZklError {
   return makeError({
     code: 'CLIENT_OVERLOADED',
-    message: `Too many ${history.kind}s are queued in this client`,
+    message: `Too many ${call.kind}s are queued in this client`,
     outcome: 'rejected',
     retryable: true,
-    path: history.path,
+    path: call.path,
     hint: 'Await earlier calls before making more',
   });
 }
@@ -226,18 +226,18 @@ export function overloadedError(history: CallHistory): ZklError {
  * @param delayedBy - The explanation, if a server's limit or a transfer delays the response.
  */
 export function deadlineError(
-  history: CallHistory,
+  call: CallAttempts,
   context: Pick<CallContext, 'timeoutMs'>,
   last: Problem | undefined,
   delayedBy?: string,
 ): ZklError {
   const within = `within ${context.timeoutMs} ms`;
-  const base = { outcome: outcomeOf(history), retryable: true, path: history.path, attempts: history.attempts };
+  const base = { outcome: outcomeOf(call), retryable: true, path: call.path, attempts: call.attempts };
   if (last === undefined) {
     const message =
-      history.server === undefined
+      call.server === undefined
         ? `The call waited in the client's queue and was not sent ${within}`
-        : `Server ${history.server}, which the call is pinned to, was not found ${within}`;
+        : `Server ${call.server}, which the call is pinned to, was not found ${within}`;
     return makeError({ ...base, code: 'TIMEOUT', message });
   }
   const { failure, address } = last;
@@ -254,7 +254,7 @@ export function deadlineError(
     });
   }
   if (failure.kind === 'lost') {
-    return connectionLossError(history, failure, `No server responded ${within}; last tried ${address}`);
+    return connectionLossError(call, failure, `No server responded ${within}; last tried ${address}`);
   }
   const cause = failure.kind === 'garbled' ? failure.cause : undefined;
   return makeError({

@@ -9,9 +9,9 @@ const codes = Object.keys(ERROR_CODES) as (keyof typeof ERROR_CODES)[];
 
 it.each(codes)('%s names the znode, and says what to do once', (code) => {
   for (const command of ['set', 'create', 'put']) {
-    const history = { kind: 'write', path: '/a/b', command, attempts: 1, unsettled: false, last: undefined } as const;
+    const call = { kind: 'write', path: '/a/b', command, attempts: 1, mayBeApplied: false, last: undefined } as const;
     const reply = { kind: 'error', code, path: undefined, zxid: { epoch: 1, counter: 1 } } as const;
-    const { message } = refusalError(history, toRefusal(reply).failure, 'server 1');
+    const { message } = refusalError(call, toRefusal(reply).failure, 'server 1');
     expect(message).toContain('/a/b');
     expect(message.startsWith(`${code}: `)).toBe(true);
     const sentences = message.split('. ');
@@ -20,18 +20,18 @@ it.each(codes)('%s names the znode, and says what to do once', (code) => {
 });
 
 it('names the parent that is missing where a znode was to be made', () => {
-  const history = {
+  const call = {
     kind: 'write',
     path: '/a/b/c-',
     command: 'create',
     attempts: 1,
-    unsettled: false,
+    mayBeApplied: false,
     last: undefined,
   } as const;
   const reply = { kind: 'error', code: 'NO_NODE', path: undefined, zxid: { epoch: 1, counter: 1 } } as const;
   const { failure } = toRefusal(reply);
-  expect(refusalError(history, failure, 'server 1').message).toContain('There is no znode /a/b, the parent of /a/b/c-');
-  const rooted = { ...history, path: '/x', root: '/app' };
+  expect(refusalError(call, failure, 'server 1').message).toContain('There is no znode /a/b, the parent of /a/b/c-');
+  const rooted = { ...call, path: '/x', root: '/app' };
   expect(refusalError(rooted, failure, 'server 1').message).toContain(
     'There is no znode /app, the root of this client',
   );
@@ -44,9 +44,9 @@ it("a server's own advice stands alone: that of the code could contradict it", (
   const detail = create(ErrorDetailSchema, { code: 'NOT_SYNCED', outcome: Outcome.REJECTED, retryable: true, hint });
   const failure = { kind: 'refused', code: '', message: `NOT_SYNCED: ${told}`, detail } as const;
   const last = { failure, address: 'server 3' };
-  const history = { kind: 'read', path: undefined, attempts: 1, unsettled: false, last } as const;
-  expect(refusalError(history, failure, 'server 3').message).toBe(`NOT_SYNCED: ${told}`);
-  const late = deadlineError(history, { timeoutMs: 5 }, last).message;
+  const call = { kind: 'read', path: undefined, attempts: 1, mayBeApplied: false, last } as const;
+  expect(refusalError(call, failure, 'server 3').message).toBe(`NOT_SYNCED: ${told}`);
+  const late = deadlineError(call, { timeoutMs: 5 }, last).message;
   expect(late).toContain(told);
   expect(late).not.toContain(hint.slice(0, -1));
 });

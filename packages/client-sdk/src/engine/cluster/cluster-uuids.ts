@@ -54,7 +54,7 @@ export type ProofFailure = Failure | { readonly kind: 'other' } | undefined;
  * to other data while some server still has the known data. Every response is checked. If a server
  * reports a different cluster UUID, or refuses a request because of one, all endpoints are queried.
  */
-export class Histories {
+export class ClusterUuids {
   /** Called when the client switches to a new cluster UUID, before any request is sent under it. */
   onChange: (change: HistoryChange) => void = () => undefined;
   /** The number of such switches. */
