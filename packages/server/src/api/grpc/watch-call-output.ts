@@ -110,7 +110,7 @@ export class WatchCallOutput implements WatchSink {
           sendFrames(rpc, frames);
           frames = [];
           sendBatch(rpc, part, []);
-          costBytes += part.body.byteLength;
+          costBytes += part.body.byteLength * sendCost;
         } else {
           frames.push(part);
           costBytes += (RUN_BYTES + part.byteLength) * sendCost;

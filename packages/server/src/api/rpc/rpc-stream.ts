@@ -44,7 +44,7 @@ export interface RpcStream {
   send(frame: Uint8Array): void;
   /** True if the transport joins consecutive frames itself, after it has converted each. */
   readonly joinsFrames?: boolean;
-  /** How many times longer sending small frames takes than over gRPC. Default: 1. */
+  /** How many times longer sending events takes than over gRPC. Default: 1. */
   readonly sendCost?: number;
   /** Has the effect of sending `batchFrame(batch, ids)`, but is cheaper for a large batch. */
   sendBatch?(batch: EncodedBatch, ids: readonly number[]): void;

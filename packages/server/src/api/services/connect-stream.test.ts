@@ -1,0 +1,54 @@
+import { create, toBinary } from '@bufbuild/protobuf';
+import { createContextValues, type HandlerContext } from '@connectrpc/connect';
+import { WatchBatchSchema, WatchService } from '@zkl/protocol';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { expect, it } from 'vitest';
+import { DeliveryQueue } from '../../coordination/watch/delivery-queue.js';
+import type { EventRun } from '../../coordination/watch/shared-events.js';
+import type { Watcher } from '../../coordination/watch/watcher.js';
+import { WatchCallOutput } from '../grpc/watch-call-output.js';
+import { ENCODED_RESPONSES, EncodedResponses } from '../rpc/encoded-responses.js';
+import type { RpcStream } from '../rpc/rpc-stream.js';
+import { throughConnect } from './connect-stream.js';
+
+const CALLS = 400;
+const WRITES = 5;
+
+/** A Watch call whose client reads every response at once. */
+function watchCall(delivery: DeliveryQueue, contentType: string) {
+  const responses = new EncodedResponses(contentType, Infinity);
+  const values = createContextValues().set(ENCODED_RESPONSES, responses);
+  const context = { method: WatchService.method.watch, signal: new AbortController().signal, values };
+  let stream!: RpcStream;
+  const messages = throughConnect((opened) => (stream = opened), [], context as unknown as HandlerContext);
+  const done = (async () => {
+    while ((await messages.next()).done !== true);
+  })();
+  const output = new WatchCallOutput(stream, delivery, { onWritable: () => undefined, leaderId: () => 1 });
+  return { stream, output, frames: responses.frames, done };
+}
+
+function largeRun(): EventRun {
+  const events = Array.from({ length: 50 }, () => ({ path: '/app', data: new Uint8Array(1_000) }));
+  const body = toBinary(WatchBatchSchema, create(WatchBatchSchema, { events }));
+  return { round: {}, batches: [{ body }], count: events.length, bytes: body.byteLength } as unknown as EventRun;
+}
+
+it.each(['application/connect+json', 'application/connect+proto'])(
+  'keeps the backlog of large batches in the delivery queue, which slows their writer: %s',
+  async (contentType) => {
+    const delivery = new DeliveryQueue();
+    const calls = Array.from({ length: CALLS }, () => watchCall(delivery, contentType));
+    for (let written = 1; written <= WRITES; written++) {
+      const run = largeRun();
+      for (const { output } of calls) output.events({ id: 0 } as Watcher, run);
+      await new Promise<void>((resolve) => delivery.wait(resolve));
+      await nextTurn();
+      const late = calls.filter(({ frames }) => frames.length < written);
+      expect(late.length).toBeLessThan(CALLS / 4);
+    }
+    for (const { stream } of calls) stream.end();
+    await Promise.all(calls.map(({ done }) => done));
+    expect(calls.filter(({ frames }) => frames.length !== WRITES)).toEqual([]);
+  },
+);
