@@ -192,3 +192,19 @@ it('a chroot applies to a backup as it does to the cluster', async () => {
     expect(lines.filter(({ value }) => value)).toMatchObject(['old', 'new'].map((value) => ({ path: '/a', value })));
   }
 });
+
+it('`undo --by` takes the authors from a followed directory, and the later changes from the servers', async () => {
+  await using cleanup = new Cleanup();
+  const { client, directory, run, dump } = await startSite(cleanup);
+  await client.transaction().create('/a').create('/a/b', 'old').create('/a/c', 'old').commit();
+  await catchUp(client, directory);
+  await using culprit = await client.session();
+  await culprit.transaction().delete('/a/b').set('/a/c', 'wrong').commit();
+  await catchUp(client, directory);
+  await client.set('/a/c', 'corrected');
+  const { stderr } = await run(['history', '/a', '-R', '--from', directory]);
+  const [, at = '', by = ''] = /--at (\S+) .* client (\S+) +1 set, 1 deleted/.exec(stderr) ?? expect.fail(stderr);
+  expect(by).toBe(hex(culprit.id));
+  expect((await run(['undo', '/a', '--from', directory, '--at', at, '--by', by])).code).toBe(4);
+  expect(await dump('/a')).toEqual({ '.': null, b: 'old', c: 'corrected' });
+});

@@ -2,9 +2,12 @@
 import { readdir, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { firstSeed } from '@zkl/dev-tools/seeds';
+import { createClient } from '@zkl/client-sdk';
+import { listChanges } from '@zkl/client-sdk/internal';
 import { compareZxids, LEVEL_OF_ZOOKEEPER } from '@zkl/wire';
 import { CREATE_FLAGS, requests } from '@zkl/zookeeper/testing';
 import { describe, expect, it } from 'vitest';
+import { sessionPassword } from '../../packages/zookeeper/src/import/owners.js';
 import { encodeLog, numbered, txn, zxid } from '../../packages/zookeeper/src/testing/test-files.js';
 import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import { endOf, zklServer } from '../support/server-process.js';
@@ -36,6 +39,19 @@ describe('the import of ZooKeeper data', () => {
     const { client } = await openSession(cleanup, address);
     expect(await client.call(requests.getChildren('/'))).toEqual(['zookeeper']);
     expect((await tryConnect(cleanup, address, { session: SESSION })).connected?.timeoutMs).toBe(0);
+  });
+
+  it('the change history does not show the id of a kept session, which gives away its password', async () => {
+    await using cleanup = new Cleanup();
+    const server = { port: 0, dataFolder: await temporaryDirectory(cleanup) };
+    await runImport(server, await smallSource(cleanup, { timeoutMs: NEVER_MS }), { keepSessions: true });
+    const { address } = await startZklServer(cleanup, server);
+    const { client } = await openSession(cleanup, address, { session: SESSION, password: sessionPassword(SESSION) });
+    await client.call(requests.create('/written', ''));
+    const reader = cleanup.use(createClient({ endpoints: [address] }));
+    const { changes } = await listChanges(reader, '/written', (await reader.get('/')).zxid, () => true, {});
+    expect(changes).toHaveLength(1);
+    expect([0n, (BigInt(SESSION.epoch) << 32n) | BigInt(SESSION.counter)]).not.toContain(changes[0]!.author);
   });
 });
 

@@ -1,10 +1,11 @@
-/** One seed: real use of some recipes, a mistake, more use, and an `undo` to an earlier point. */
+/** One seed: real use of some recipes, a mistake, more use beside a service, and an `undo`. */
 import { join } from 'node:path';
-import { isZklError, type Session } from '@zkl/client-sdk';
+import { type Client, isZklError, type Session } from '@zkl/client-sdk';
 import { expect } from 'vitest';
 import { Random } from '../../robustness/workload/random.js';
-import type { Site } from '../transfer-site.js';
+import type { Hooks, Site } from '../transfer-site.js';
 import { childrenOf, foreignQueue, PLAIN, USES } from './recipe-uses.js';
+import { expectReverted, Service } from './service.js';
 
 /** The site's `limits.historyChangesMax`. One transaction then evicts all earlier changes. */
 export const HISTORY_CHANGES = 1_000;
@@ -40,18 +41,33 @@ function ignoreRefusal(error: unknown): void {
   if (!isZklError(error) || error.outcome !== 'rejected') throw error;
 }
 
-async function undo(site: Site, words: readonly string[]): Promise<readonly string[]> {
-  const { code, lines, stdout } = await site.run(['undo', ...words, '--json']);
+async function undo(site: Site, words: readonly string[], hooks?: Hooks): Promise<readonly string[]> {
+  const { code, lines, stdout } = await site.run(['undo', ...words, '--json'], hooks);
   // The servers delete empty containers at any time.
-  if (stdout.includes('"CHANGED"')) return undo(site, words);
+  if (stdout.includes('"CHANGED"')) return undo(site, words, hooks);
   const notRestored = lines().at(-1)!['notRestored'] as string[] | undefined;
   expect(code, stdout).toBe(notRestored?.length ? 4 : 0);
   return notRestored!;
 }
 
+/** The author of the changes after a zxid. Undefined if there are none. */
+async function authorSince(site: Site, root: string, since: string): Promise<string | undefined> {
+  const lines = (await site.run(['history', root, '-R', '--since', since, '--json'])).lines();
+  const authors = new Set(lines.flatMap(({ author }) => (author as string | null) ?? []));
+  expect(authors.size).toBeLessThan(2);
+  return [...authors][0];
+}
+
+/** The recipes use the site's client and `session`. */
+interface Clients {
+  readonly session: Session;
+  readonly culprit: Client;
+  readonly service: Client;
+}
+
 /** @throws if `undo` breaks a promise. The message tells what the seed did. */
-export async function runSeed(site: Site, session: Session, seed: number): Promise<void> {
-  const { client } = site;
+export async function runSeed(site: Site, clients: Clients, seed: number): Promise<void> {
+  const [{ client }, { session }] = [site, clients];
   const random = new Random(seed);
   const root = await site.tree({ plain: null, 'plain/setting': 'first' });
   const names = new Set([NAMES[seed % NAMES.length]!, random.pick(LASTING)] as const);
@@ -59,7 +75,10 @@ export async function runSeed(site: Site, session: Session, seed: number): Promi
     const scene = { client, session, random, path: `${root}/${name}` };
     return { path: scene.path, use: (name === 'foreign' ? foreignQueue : USES[name])(scene) };
   });
-  const readPlain = async (): Promise<unknown> => [...(await read(site, root))].filter(([at]) => at.includes(PLAIN));
+  // A parent that has lost a child stays, for its sequence counter.
+  const readPlain = async () => new Map([...(await read(site, root))].filter(([at]) => at.includes(`${PLAIN}/`)));
+  const service = new Service(clients.service, root);
+  const now = async (): Promise<string> => `0x${(await client.get('/')).zxid.toString(16)}`;
   const story: string[] = [];
   let step = 0;
   async function work(steps: number, onError?: (error: unknown) => void): Promise<void> {
@@ -68,13 +87,14 @@ export async function runSeed(site: Site, session: Session, seed: number): Promi
       story.push(path);
       await use.step(step).catch(onError);
       if (random.below(6) === 0) await client.put(`${root}${PLAIN}/setting`, `step ${step}`);
+      if (random.below(3) === 0) await service.beat();
     }
   }
 
   await work(random.below(7));
   const [from, earlier] = [step, await readPlain()];
   const backup = random.below(8) === 0 ? join(site.directory, `${seed}.zklb`) : undefined;
-  const at = `0x${(await client.get('/')).zxid.toString(16)}`;
+  const at = await now();
   if (backup !== undefined) await site.run(['backup', 'save', backup]);
   story.push(backup === undefined ? '--at' : 'backup');
   await work(random.below(7));
@@ -86,21 +106,35 @@ export async function runSeed(site: Site, session: Session, seed: number): Promi
   const kind = random.pick(Object.keys(MISTAKES));
   const victim = random.below(3) === 0 ? root : random.pick([...(await read(site, root)).keys()]);
   story.push(`${kind} ${victim}`);
-  await MISTAKES[kind]!(site, victim, random).catch(ignoreRefusal);
+  const [before, beforeAt] = [await readPlain(), await now()];
+  await MISTAKES[kind]!({ ...site, client: clients.culprit }, victim, random).catch(ignoreRefusal);
+  const damaged = await readPlain();
+  const by = backup === undefined && random.below(2) === 0 ? await authorSince(site, root, beforeAt) : undefined;
+  const hasReacted = random.below(2) === 0 && (await service.createAgain(before, damaged));
+  if (hasReacted) {
+    story.push('a key is created again');
+    const { lines } = await site.run(['undo', root, '--dry-run', '--json']);
+    expect(lines().at(-1), `seed ${seed}: ${story.join(', ')}`).toMatchObject({ complete: false });
+  }
   const stepsAfter = random.below(2) * random.below(5);
   await work(stepsAfter, ignoreRefusal);
 
-  const words = [root, '--at', at, ...(backup === undefined ? [] : ['--from', backup])];
-  const named = await undo(site, words);
+  const present = await readPlain();
+  const words = [root, '--at', at, ...(backup === undefined ? [] : ['--from', backup]), ...(by ? ['--by', by] : [])];
+  story.push(words.join(' '));
+  const named = await undo(site, words, by === undefined ? {} : { beforeCommit: () => service.beat() });
   try {
     if (random.below(4) === 0) expect(await undo(site, words), 'a repeated undo').toEqual(named);
-    // A znode that has lost a child stays, for its sequence counter.
-    const isData = ([path]: [string]): boolean => !path.endsWith(PLAIN);
-    expect(((await readPlain()) as [string][]).filter(isData)).toEqual((earlier as [string][]).filter(isData));
+    if (by === undefined) expect(await readPlain()).toEqual(earlier);
+    else {
+      expectReverted({ before, damaged, present, result: await readPlain() }, named, !hasReacted && stepsAfter === 0);
+      await service.expectLastBeat();
+    }
     for (const { path, use } of uses)
       await use.check({ from, isComplete: !named.some((each) => `${each}/`.startsWith(`${path}/`)) });
     const isClearCase = kind === 'deleteRecursive' && victim === root && stepsAfter === 0 && backup === undefined;
-    if (isClearCase && !names.has('foreign')) expect(named).toEqual([]);
+    const isOverwritten = (path: string): boolean => by !== undefined && (hasReacted || path === service.statusPath);
+    if (isClearCase && !names.has('foreign')) expect(named.filter((path) => !isOverwritten(path))).toEqual([]);
   } catch (error) {
     (error as Error).message += `\nseed ${seed}: ${story.join(', ')}; named: ${named.join(', ')}`;
     throw error;

@@ -40,7 +40,12 @@ export class CommandError extends Error {
   readonly effect: string | undefined;
   readonly exitCode: number;
 
-  constructor(code: string, message: string, hint?: string, outcome: { effect?: string; exitCode?: number } = {}) {
+  constructor(
+    code: string,
+    message: string,
+    hint?: string,
+    outcome: { effect?: string | undefined; exitCode?: number } = {},
+  ) {
     super(message);
     this.code = code;
     this.hint = hint;

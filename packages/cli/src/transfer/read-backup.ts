@@ -66,14 +66,17 @@ export async function readBackupSubtree(
   const at = toBigint(state.appliedZxid);
   const mayBeStale = until !== undefined && 'timeMs' in until && at === toBigint(latestZxid);
   const notes = mayBeStale ? [...warnings, `${from} ends at ${moment}, and has no later writes.`] : warnings;
-  const attributes = attributesOf(state, root);
+  return { ...subtreeOf(state, root), notes, timeMs: state.lastWriteMs, clusterUuid: head.history };
+}
+
+/** A subtree of a backup's state. It has no entries if its root does not exist. */
+export function subtreeOf(state: State, root: string): Snapshot {
+  const attributes = state.get(root).kind === 'error' ? undefined : attributesOf(state, root);
   return {
     root,
-    zxid: at,
-    notes,
-    timeMs: state.lastWriteMs,
-    clusterUuid: head.history,
-    [Symbol.iterator]: () => entriesOf(state, root, attributes),
+    zxid: toBigint(state.appliedZxid),
+    notes: [],
+    [Symbol.iterator]: () => (attributes ? entriesOf(state, root, attributes) : [].values()),
     [Symbol.dispose]: () => undefined,
   };
 }

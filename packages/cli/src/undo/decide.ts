@@ -18,6 +18,8 @@ import type { Remark } from './remarks.js';
 /** A change that the servers remember. */
 export interface Change extends ZnodeChange {
   readonly zxid: bigint;
+  /** The session or the hash of the client id that has made it, or 0. */
+  readonly client: bigint;
   /** For a deletion: the znode as it was then. */
   readonly deleted: Entry | undefined;
 }

@@ -5,13 +5,29 @@ import { epochOf, hexZxid } from '../base/zxid.js';
 import { showName } from '../output/bytes.js';
 import { countOf } from '../output/stat.js';
 import { isBelow, nameOf, parentOf } from '../transfer/entry.js';
-import { PAUSE_MS_MAX, SLOW_PAUSE_MS_MAX } from './loops.js';
-import { haveCommonPath, isAlone, isFull, isLarge, isLoss, type Operation, topOf, type Write } from './operations.js';
+import { type Activity, describeWrites, optionsFor, timeOf } from './activities.js';
+import { isAnotherClient, PAUSE_MS_MAX, SLOW_PAUSE_MS_MAX } from './loops.js';
+import {
+  changesOf,
+  haveCommonPath,
+  isAlone,
+  isFull,
+  isLarge,
+  isLoss,
+  type Operation,
+  operationAt,
+  topOf,
+  type Write,
+} from './operations.js';
+import type { Reactions } from './reactions.js';
+import type { Timeline } from './timeline.js';
 
 export interface Doubts {
   readonly notes: readonly string[];
   /** Some of the mistake probably stays, so the exit code must not be 0. */
   readonly isIncomplete: boolean;
+  /** If the default takes back only a reaction to a deletion: the zxid before that deletion. */
+  readonly betterAt?: bigint | undefined;
 }
 
 /** Where the earlier state is from. `foreign` is a backup of another cluster. */
@@ -25,7 +41,7 @@ interface Doubt {
 /** @param given - What the user has asked for. Undefined if zkl has chosen `at`. */
 export function doubtsAbout(
   listing: ChangeListing | undefined,
-  operations: readonly Operation[],
+  timeline: Timeline,
   at: bigint,
   given: Until | undefined,
   origin: Origin = 'history',
@@ -33,26 +49,40 @@ export function doubtsAbout(
   const discarded = listing && origin === 'backup' ? discardedWrite(listing, at) : undefined;
   if (discarded !== undefined) return { notes: [discarded], isIncomplete: true };
   if (listing === undefined || at < listing.rememberedAfter) return { notes: [], isIncomplete: false };
+  const { operations, activities, reactions } = timeline;
   const later = operations.filter((each) => lastOf(each).zxid > at);
   const isSplit = ({ zxid, parts }: Operation): boolean => parts.length > 1 && zxid <= at;
   const first = earliest(later.filter((each) => !isSplit(each)));
   // A given zxid may be a script's checkpoint between two steps, so a guess must not fail it.
   const ifDefault = (zxid: bigint, doubt: Doubt | undefined): Doubt | undefined =>
     given === undefined && at === zxid - 1n ? doubt : doubt && { note: doubt.note };
+  // A user who has chosen the moment is not sent back to what other clients did well before.
+  const mayBelong = (write: Pick<Write, 'author' | 'timeMs'>, next: Write): boolean =>
+    given === undefined || write.author === next.author || next.timeMs - write.timeMs <= PAUSE_MS_MAX;
+  const cause = first && first.zxid > at ? reactions.causeOf(first.writes) : undefined;
   const before =
     first &&
-    (inside(first, at) ?? earlierDeletions(listing, operations, first, at) ?? earlierPart(operations, first, at));
+    (cause
+      ? reaction(cause)
+      : (inside(first, at) ??
+        earlierDeletions(listing, operations, first, at, mayBelong) ??
+        earlierPart(operations, first, at, given !== undefined)));
   const doubts = [
-    given && namedItself(operations, at, given),
-    ...later.filter(isSplit).map((each) => ifDefault(each.parts.at(-1)!, restOfLoop(each))),
+    given && cause === undefined ? namedItself(timeline, at, given) : undefined,
+    ...later.filter(isSplit).map((each) => withoutOthers(each, at, ifDefault(each.parts.at(-1)!, restOfLoop(each)))),
     first && ifDefault(first.zxid, before),
     given === undefined ? joined(operations, at) : undefined,
+    given === undefined && before === undefined ? partOfActivity(activities, reactions, at) : undefined,
     first && cut(first, at),
   ].filter((doubt) => doubt !== undefined);
   // A backup lacks no value.
   const partial = origin === 'history' ? partialNote(listing, at) : undefined;
   if (partial !== undefined) doubts.push({ note: partial, isIncomplete: true });
-  return { notes: doubts.map(({ note }) => note), isIncomplete: doubts.some(({ isIncomplete }) => isIncomplete) };
+  return {
+    notes: doubts.map(({ note }) => note),
+    isIncomplete: doubts.some(({ isIncomplete }) => isIncomplete),
+    betterAt: cause && given === undefined ? cause[0]!.zxid - 1n : undefined,
+  };
 }
 
 /** Undefined unless a write was in a leader's log only, and its epoch has ended without it. */
@@ -61,16 +91,47 @@ function discardedWrite({ epochEnds }: ChangeListing, zxid: bigint): string | un
   return `The cluster never committed zxid ${hexZxid(zxid)}, so some values may be wrong. Pass an earlier --at, or another server's data directory.`;
 }
 
-/** People paste the zxid or the time of the mistake itself, which is the state after it. */
-function namedItself(operations: readonly Operation[], at: bigint, given: Until): Doubt | undefined {
+/**
+ * People paste the zxid or the time of the mistake itself, which is the state after it. But the
+ * `--at` of one change is also the zxid of the change before it, which is usually a good one.
+ */
+function namedItself({ operations, activities }: Timeline, at: bigint, given: Until): Doubt | undefined {
   const named = operations.find((each) => {
     const { zxid, timeMs } = lastOf(each);
     return 'zxid' in given ? zxid === at : timeMs === given.timeMs;
   });
   if (named === undefined) return undefined;
+  const isFromList = ({ kind, writes: [first] }: Activity): boolean =>
+    kind !== 'repeated' && first!.zxid === at + 1n && first!.author !== 0n;
+  const offer = 'zxid' in given && activities.some(isFromList) ? '' : ` ${optionBefore(named)} goes back to before it.`;
+  return { note: `The change at that very moment stays: ${describeOperation(named)}.${offer}` };
+}
+
+function reaction(cause: readonly Write[]): Doubt {
   return {
-    note: `The change at that very moment stays: ${describeOperation(named)}. ${optionBefore(named)} goes back to before it.`,
+    note: `This takes back what a client has written again after a deletion, and the deletion stays: ${describeWrites(cause)} at ${timeOf(cause[0]!)}. ${optionBefore(cause[0]!)} goes back to before the deletion.`,
+    isIncomplete: true,
   };
+}
+
+/** The last write may be a heartbeat after the mistake, or the end of a script that went wrong. */
+function partOfActivity(activities: readonly Activity[], reactions: Reactions, at: bigint): Doubt | undefined {
+  const found = activities.find(({ writes }) => writes[0]!.zxid <= at && writes.some(({ zxid }) => zxid === at + 1n));
+  if (found === undefined || found.kind === 'operation') return undefined;
+  const what = `This is only the last of ${describeWrites(found.writes)} since ${timeOf(found.writes[0]!)}`;
+  if (found.kind === 'series') return { note: `${what}. ${optionBefore(found.writes[0]!)} takes back all of them.` };
+  const other = reactions.lastChange(activities);
+  if (other === undefined) return { note: `${what}.` };
+  return {
+    note: `${what}, which may be a heartbeat or a counter. The last other change stays: ${describeWrites(other)} at ${timeOf(other[0]!)}. If that is the mistake, pass ${optionsFor(other).join(' ')}.`,
+  };
+}
+
+/** Drops a mere note about a loop if that was another client's, such as a cleanup job. */
+function withoutOthers({ writes }: Operation, at: bigint, doubt: Doubt | undefined): Doubt | undefined {
+  const earlier = writes.filter(({ zxid }) => zxid <= at).map(({ author }) => author);
+  const isJob = earlier.length > 1 && isAnotherClient(earlier, writes[earlier.length]!.author);
+  return doubt?.isIncomplete !== true && isJob ? undefined : doubt;
 }
 
 function inside(operation: Operation, at: bigint): Doubt | undefined {
@@ -121,6 +182,7 @@ function earlierDeletions(
   operations: readonly Operation[],
   operation: Operation,
   at: bigint,
+  mayBelong: (write: PastChange, next: Write) => boolean,
 ): Doubt | undefined {
   const emptied = new Set(operation.writes.filter(isAlone).map((write) => write.changes[0]!.path));
   if (emptied.size === 0) return undefined;
@@ -139,6 +201,7 @@ function earlierDeletions(
   const start = operationAt(operations, oldest.zxid) ?? oldest;
   const what = `${countOf(lost.size, 'znode', 'znodes')}, such as ${showName(oldest.path)}`;
   const newest = [...lost.values()].at(-1)!;
+  if (!mayBelong(newest, operation.writes[0]!)) return undefined;
   return {
     note: `Deleted before this change, from ${timeOf(oldest)} on, and not restored: ${what}. ${optionBefore(start)} goes back to before that.`,
     isIncomplete: newest.caller === operation.caller && operation.timeMs - newest.timeMs <= SLOW_PAUSE_MS_MAX,
@@ -146,7 +209,12 @@ function earlierDeletions(
 }
 
 /** Finds an operation shortly before `at` that this one may continue. */
-function earlierPart(operations: readonly Operation[], operation: Operation, at: bigint): Doubt | undefined {
+function earlierPart(
+  operations: readonly Operation[],
+  operation: Operation,
+  at: bigint,
+  isGiven: boolean,
+): Doubt | undefined {
   const damaged = new Set(damagedPaths(operation));
   const hasCreatedThem = ({ changes }: Write): boolean =>
     changes.some(({ type, path }) => type === 'created' && damaged.has(path));
@@ -157,8 +225,13 @@ function earlierPart(operations: readonly Operation[], operation: Operation, at:
     if (last.zxid > at || each.caller !== operation.caller || start.timeMs - last.timeMs > SLOW_PAUSE_MS_MAX) continue;
     // Going back further would delete the znodes that are to return.
     if (each.writes.some(hasCreatedThem)) break;
-    isIncomplete ||= operation.timeMs - last.timeMs <= SLOW_PAUSE_MS_MAX && isResumed(each, operation);
-    if (each.writes.some(isLarge) || (each.counts.deleted > 0 && start.counts.deleted > 0)) {
+    const isOwn = last.author === start.writes[0]!.author;
+    // One `apply` has one author, but each deletion of a shell loop has its own.
+    if (!isOwn && !(deletes(each) && deletes(start))) continue;
+    const isSameMistake = operation.timeMs - last.timeMs <= SLOW_PAUSE_MS_MAX && isResumed(each, operation);
+    isIncomplete ||= isSameMistake;
+    if (!isOwn && isGiven && !isSameMistake) continue;
+    if (each.writes.some(isLarge) || (deletes(each) && deletes(start))) {
       start = each;
       for (const path of damagedPaths(each)) damaged.add(path);
     }
@@ -186,7 +259,7 @@ function isResumed(earlier: Operation, later: Operation): boolean {
     // A loop over several parents deletes all children of each, or the same child of each.
     if (earlier.loop !== undefined) return later.loop !== undefined && later.loop !== 'recurring';
     const [one, other] = [topOf(before), topOf(lastOf(later))];
-    return one !== other && nameOf(one) === nameOf(other) && earlier.counts.deleted > 0 && later.counts.deleted > 0;
+    return one !== other && nameOf(one) === nameOf(other) && deletes(earlier) && deletes(later);
   }
   if (haveCommonPath(before, after)) return false;
   if (isFull(before) && !isByHand(after, before)) return true;
@@ -207,21 +280,16 @@ function isByHand(write: Write, earlier: Write): boolean {
   return write.changes.every((change) => change.path === top || isBelow(change.path, top) || isNewAncestor(change));
 }
 
-/** The operation that a write belongs to. */
-export function operationAt(operations: readonly Operation[], zxid: bigint): Operation | undefined {
-  return operations.find(({ writes }) => writes.some((write) => write.zxid === zxid));
-}
-
 function earliest(operations: readonly Operation[]): Operation | undefined {
   return operations.reduce<Operation | undefined>((min, each) => (min && min.zxid < each.zxid ? min : each), undefined);
 }
 
-/** Such as `31 deleted in 31 writes (/app/a, ...)`. */
-export function describeOperation({ counts, writes, example }: Operation): string {
-  const kinds = Object.entries(counts).filter(([, count]) => count > 0);
-  const what = kinds.map(([type, count]) => `${count} ${type}`).join(', ');
-  const more = counts.created + counts.set + counts.deleted > 1 ? ', ...' : '';
-  return `${what}${writes.length > 1 ? ` in ${writes.length} writes` : ''} (${showName(example)}${more})`;
+function describeOperation({ writes }: Operation): string {
+  return describeWrites(writes);
+}
+
+function deletes({ writes }: Operation): boolean {
+  return changesOf(writes).some(({ type }) => type === 'deleted');
 }
 
 function lastOf({ writes }: Operation): Write {
@@ -230,8 +298,4 @@ function lastOf({ writes }: Operation): Write {
 
 function optionBefore({ zxid }: Pick<PastChange, 'zxid'>): string {
   return `--at ${hexZxid(zxid - 1n)}`;
-}
-
-function timeOf({ timeMs }: Pick<PastChange, 'timeMs'>): string {
-  return new Date(timeMs).toISOString();
 }

@@ -2,22 +2,21 @@
 import { stat } from 'node:fs/promises';
 import type { ChangeListing } from '@zkl/client-sdk/internal';
 import type { Until } from '@zkl/server/backup';
-import { formatZxid, hexZxid } from '../base/zxid.js';
+import { formatZxid } from '../base/zxid.js';
 import { canConfirm } from '../framework/confirm.js';
 import type { Context } from '../framework/context.js';
-import { showName } from '../output/bytes.js';
 import { commandLine } from '../framework/command-line.js';
 import { type CommandError, UsageError } from '../output/explain-error.js';
 import { refused } from '../transfer/errors.js';
 import { toBigint } from '../transfer/moment.js';
 import { showNotes } from '../transfer/report.js';
 import type { Snapshot } from '../transfer/snapshot.js';
-import { describeOperation, type Doubts, doubtsAbout, type Origin } from './doubts.js';
-import type { Operation } from './operations.js';
+import { showLastChanges } from './change-list.js';
+import { type Doubts, doubtsAbout, type Origin } from './doubts.js';
 import type { RecentChanges } from './recent-changes.js';
+import { ofAuthors } from './timeline.js';
 import { undoLine } from './undo-line.js';
 
-const OPERATIONS_SHOWN = 5;
 export const USE_BACKUP =
   "Pass --from with a backup file, a directory of `backup follow`, or a copy of a server's data directory. Make that copy now, before the server trims its log. For a directory, `history <path> -R --from` shows the zxids.";
 
@@ -32,6 +31,7 @@ interface Request {
   readonly until: Until | undefined;
   readonly backup: Pick<Snapshot, 'zxid'> | undefined;
   readonly origin: Origin;
+  readonly by: ReadonlySet<bigint> | undefined;
   readonly dryRun: boolean | undefined;
   readonly kept: readonly string[];
 }
@@ -40,16 +40,16 @@ interface Request {
 export function chooseMoment(
   context: Context,
   recent: RecentChanges,
-  { present, until, backup, origin, dryRun, kept }: Request,
+  { present, until, backup, origin, by, dryRun, kept }: Request,
 ): { readonly at: bigint; readonly doubts: Doubts } {
   const at = backup?.zxid ?? earlierZxid(present.root, recent, until, present.zxid);
-  const operations = recent.operations();
-  const takesNothingBack = (operations.at(-1)?.writes.at(-1)?.zxid ?? 0n) <= at;
-  if (takesNothingBack || (until === undefined && backup === undefined)) showOperations(context, recent, operations);
-  const doubts = doubtsAbout(recent.listing, operations, at, until, origin);
+  const { timeline } = recent;
+  const takesNothingBack = (timeline.operations.at(-1)?.writes.at(-1)?.zxid ?? 0n) <= at;
+  if (takesNothingBack || (until === undefined && backup === undefined)) showLastChanges(context, recent);
+  const doubts = doubtsAbout(recent.listing, by ? ofAuthors(timeline, by) : timeline, at, until, origin);
   if (until !== undefined || dryRun === true || canConfirm(context)) return { at, doubts };
   showNotes(context.output, doubts.notes);
-  throw atRequired(context, present.root, at, kept);
+  throw atRequired(context, present.root, doubts.betterAt ?? at, kept);
 }
 
 /** @throws CommandError UNIMPLEMENTED */
@@ -72,7 +72,7 @@ export function earlierZxid(
 ): bigint {
   const listing = requireListing(recent);
   if (until === undefined) {
-    const last = recent.operations().at(-1);
+    const last = recent.timeline.operations.at(-1);
     if (last !== undefined) return last.parts.at(-1)! - 1n;
     if (listing.rememberedAfter > 0n) throw historyGone(`has no change of ${root} that can be undone`, listing);
     throw refused('NO_CHANGE', `${root} has no change that can be undone`, 'Check the path with `history <path>`.');
@@ -95,32 +95,6 @@ function historyGone(problem: string, { rememberedAfter, sinceMs }: ChangeListin
     `the servers' change history ${problem}: it starts after ${start}`,
     `${USE_BACKUP} For a single znode, \`history <path>\` may still show earlier values.`,
   );
-}
-
-/** Lists the last operations, each with the `--at` that undoes it and all later ones. */
-export function showOperations(
-  { output }: Context,
-  { listing, znodes }: RecentChanges,
-  operations: readonly Operation[],
-  limit = OPERATIONS_SHOWN,
-): void {
-  if (operations.length > 0)
-    output.note('the last changes, each with the option of `undo` that goes back to before it:');
-  if (operations.length > limit)
-    output.note(`  ... ${operations.length - limit} earlier: see \`history <path> -R --limit <n>\``);
-  for (const operation of operations.slice(-limit)) {
-    const { zxid, timeMs, caller, isCut, writes } = operation;
-    const [first] = writes[0]!.counted;
-    const undo = first && znodes.isUndo(first) ? ', restored earlier values' : '';
-    const when = new Date(timeMs).toISOString();
-    const cut = isCut === 'no' ? '' : `, ${isCut} the rest of an earlier change`;
-    output.note(
-      `  --at ${hexZxid(zxid - 1n)}  ${when}  ${showName(caller) || '-'}  ${describeOperation(operation)}${undo}${cut}`,
-    );
-  }
-  const fenced = listing?.changes.findLast((change) => znodes.isFencedWrite(change));
-  if (fenced !== undefined)
-    output.note(`the writes of lock holders are listed only for the znode itself, such as ${showName(fenced.path)}`);
 }
 
 /** In a script, the last change may be another one than its author has in mind. */

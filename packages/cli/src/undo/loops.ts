@@ -7,11 +7,11 @@ export const SLOW_PAUSE_MS_MAX = 60_000;
 /** A pause this many times as long as all others is not one of the same command. */
 export const PACE_FACTOR = 10;
 /** A person may delete this many siblings in a row. More are a loop, however slow. */
-const MANUAL_MAX = 3;
+export const MANUAL_MAX = 3;
 
 /** The writes that may be one pass of a loop. */
 export interface Step {
-  readonly first: { readonly zxid: bigint; readonly timeMs: number; readonly caller: string };
+  readonly first: { readonly zxid: bigint; readonly timeMs: number; readonly caller: string; readonly author: bigint };
   readonly last: { readonly timeMs: number };
   /** The znode whose child it deletes. Undefined if it does anything else. */
   readonly parent: string | undefined;
@@ -37,7 +37,9 @@ export function joinLoops<T extends Step>(
       const isEmpty = !hasChildren(steps[0]!.parent!);
       const isLong = pauseMs(steps[0]!, steps.at(-1)!) > SLOW_PAUSE_MS_MAX;
       const isThird = index >= 2 && runs.slice(index - 2, index).every(({ length }) => 2 * length >= steps.length);
-      const isWhole = isEmpty && !isLong && index < 2 && endsAtItsPace(steps);
+      const authors = steps.map(({ first }) => first.author);
+      const isLastApart = isAnotherClient(authors.slice(0, -1), authors.at(-1)!);
+      const isWhole = isEmpty && !isLong && index < 2 && !isLastApart && endsAtItsPace(steps);
       const loop = isThird || (isLong && !isEmpty) ? 'recurring' : isWhole ? 'emptying' : 'finite';
       for (const step of steps) loops.set(step, { steps, loop });
     }
@@ -45,6 +47,11 @@ export function joinLoops<T extends Step>(
     const joined = loops.get(step) ?? { steps: [step] };
     return joined.steps.at(-1) === step ? [joined] : [];
   });
+}
+
+/** Whether all earlier writes have one author, and the next has another. A shell loop has many. */
+export function isAnotherClient(earlier: readonly bigint[], next: bigint): boolean {
+  return earlier.length > 0 && earlier[0] !== next && earlier.every((author) => author === earlier[0]);
 }
 
 /** For each caller and parent, its runs of deletions. Other writes may come between. */

@@ -1,9 +1,12 @@
 import type { ChangeListing, PastChange } from '@zkl/client-sdk/internal';
 import { describe, expect, it } from 'vitest';
+import { describeWrites } from './activities.js';
 import { doubtsAbout, type Origin } from './doubts.js';
 import { operationsOf } from './operations.js';
+import { timelineOf } from './timeline.js';
 
 const EPOCH = 1n << 32n;
+const NOTHING = timelineOf([], []);
 
 /** Builds a listing. A change is `+path`, `=path`, or `-path counter`. */
 class Log {
@@ -11,6 +14,8 @@ class Log {
   zxid = EPOCH;
   timeMs = 1_000_000;
   caller = '';
+  /** Servers of release 0.12 report 0. */
+  author = 0n;
   /** The znodes that have no children now. */
   empty: string[] = [];
   forgotten = { rememberedAfter: 0n, sinceMs: 0 };
@@ -21,13 +26,14 @@ class Log {
       const [path = '', sequence = 0] = text.slice(1).split(' ');
       const type = text[0] === '+' ? 'created' : text[0] === '=' ? 'set' : 'deleted';
       const deleted = type === 'deleted' ? ({ sequence: Number(sequence) } as PastChange['deleted']) : undefined;
-      const { timeMs, caller } = this;
+      const { timeMs, caller, author } = this;
       this.changes.push({
         type,
         path,
         zxid: this.zxid + 1n,
         timeMs,
         caller,
+        author,
         dataLength: 0,
         previousData: null,
         deleted,
@@ -46,6 +52,18 @@ class Log {
     return at;
   }
 
+  /** One write for each change, each by a new client, as in a shell. */
+  commands(changes: readonly string[], pauseMs = 1): bigint {
+    const at = this.zxid;
+    for (const change of changes) this.as(this.zxid).each([change], pauseMs);
+    return at;
+  }
+
+  as(author: bigint): this {
+    this.author = author;
+    return this;
+  }
+
   forget(): void {
     this.changes.length = 0;
     this.forgotten = { rememberedAfter: this.zxid, sinceMs: this.timeMs };
@@ -53,7 +71,7 @@ class Log {
 
   /** What `undo /app` does with this `--at`, or without one. */
   undo(given?: bigint, timeMs?: number) {
-    const rest = { archivedThrough: 0n, partialThrough: 0n, epochEnds: [] };
+    const rest = { archivedThrough: 0n, partialThrough: 0n, epochEnds: [], hasAuthors: true };
     const listing: ChangeListing = { changes: this.changes, ...this.forgotten, ...rest };
     const operations = operationsOf(
       '/app',
@@ -61,11 +79,13 @@ class Log {
       ({ path }) => path.includes('routine'),
       (path) => !this.empty.includes(path),
     );
+    const timeline = timelineOf(this.changes, operations);
     const at = given ?? operations.at(-1)!.parts.at(-1)! - 1n;
     const until = given === undefined ? undefined : { zxid: { epoch: 1, counter: Number(given - EPOCH) } };
-    const { notes, isIncomplete } = doubtsAbout(listing, operations, at, timeMs ? { timeMs } : until);
+    const { notes, isIncomplete } = doubtsAbout(listing, timeline, at, timeMs ? { timeMs } : until);
     const offered = [...notes.join().matchAll(/--at (0x\w+)/g)].map(([, zxid]) => BigInt(zxid!));
-    return { at, offered, isIncomplete, notes: notes.join(), items: operations.length };
+    const list = timeline.activities.map(({ writes }) => describeWrites(writes));
+    return { at, offered, isIncomplete, notes: notes.join(), items: operations.length, list };
   }
 }
 
@@ -399,16 +419,16 @@ it.each([
 
 it('forgotten values of TTL znodes leave the earlier state incomplete, unless a backup has it', () => {
   const zxids = { rememberedAfter: 0n, archivedThrough: EPOCH + 9n, partialThrough: EPOCH + 9n };
-  const listing: ChangeListing = { changes: [], sinceMs: 0, epochEnds: [], ...zxids };
-  expect(doubtsAbout(listing, [], EPOCH, undefined).isIncomplete).toBe(true);
-  expect(doubtsAbout(listing, [], EPOCH, undefined, 'backup')).toEqual({ notes: [], isIncomplete: false });
+  const listing: ChangeListing = { changes: [], sinceMs: 0, epochEnds: [], hasAuthors: true, ...zxids };
+  expect(doubtsAbout(listing, NOTHING, EPOCH, undefined).isIncomplete).toBe(true);
+  expect(doubtsAbout(listing, NOTHING, EPOCH, undefined, 'backup')).toEqual({ notes: [], isIncomplete: false });
 });
 
 it('a backup of this cluster is wrong if its epoch ended before its last write', () => {
   const zxids = { rememberedAfter: 3n * EPOCH, archivedThrough: 0n, partialThrough: 0n };
-  const listing: ChangeListing = { changes: [], sinceMs: 0, epochEnds: [EPOCH + 5n], ...zxids };
+  const listing: ChangeListing = { changes: [], sinceMs: 0, epochEnds: [EPOCH + 5n], hasAuthors: true, ...zxids };
   const isWrong = (zxid: bigint, origin: Origin = 'backup'): boolean =>
-    doubtsAbout(listing, [], zxid, undefined, origin).isIncomplete;
+    doubtsAbout(listing, NOTHING, zxid, undefined, origin).isIncomplete;
   expect([EPOCH + 5n, EPOCH + 6n, 2n * EPOCH + 1n].map((zxid) => isWrong(zxid))).toEqual([false, true, false]);
   expect(isWrong(EPOCH + 6n, 'foreign')).toBe(false);
 });
@@ -446,3 +466,177 @@ it.each([undefined, 5])(
     expect([offered.at(-1), isIncomplete]).toEqual([EPOCH, false]);
   },
 );
+
+describe('the transactions of two clients', () => {
+  it.each([
+    ['one znode', ['=/app/b']],
+    ['the same znodes', many(300, '=/app/a')],
+  ])('are apart if the second writes %s, and the first is not offered', (_, changes) => {
+    const log = new Log();
+    log.as(1n).write(...many(300, '=/app/a'));
+    const at = log.as(2n).write(...changes);
+    expect(log.undo()).toMatchObject({ at, offered: [], isIncomplete: false });
+  });
+
+  it('are apart if the first was full, and a third client came between', () => {
+    const log = new Log();
+    log.as(1n).write(...many(512, '=/app/a'));
+    log.as(2n).write('=/app/flag');
+    const at = log.as(3n).write(...many(300, '=/app/b'));
+    expect(log.undo()).toMatchObject({ at, offered: [], isIncomplete: false });
+  });
+
+  it.each([
+    [many(300, '=/app/a'), many(300, '=/app/b')],
+    [[...many(300, '-/app/a/'), '-/app/a 300'], ['-/app/b']],
+  ])('are one change if they look like a shell loop (%#)', (first, next) => {
+    const log = new Log();
+    const at = log.as(1n).write(...first);
+    log.as(2n).write(...next);
+    expect(log.undo()).toMatchObject({ at, isIncomplete: false });
+  });
+});
+
+describe('deletions of several clients that empty a znode', () => {
+  it('are one change if each has its own client', () => {
+    const log = new Log();
+    log.empty = ['/app'];
+    const at = log.commands(many(3, '-/app/a'));
+    expect(log.undo()).toMatchObject({ at, isIncomplete: false, list: ['3 deleted in 3 writes (/app/a0, ...)'] });
+  });
+
+  it.each([1, 9])("leave the choice to the user if all but the last, %i of them, are one client's", (count) => {
+    const log = new Log();
+    log.empty = ['/app'];
+    log.as(1n).each(many(count, '-/app/a'));
+    const at = log.as(2n).write('-/app/last');
+    expect(log.undo()).toMatchObject({ at, offered: [EPOCH], isIncomplete: true });
+  });
+});
+
+describe('the --at of a change in the list offers no earlier one', () => {
+  const GOOD: Record<string, (log: Log) => unknown> = {
+    'the creation of the subtree': (log) => log.write('+/app', '+/app/a'),
+    'a large apply': (log) => log.write(...many(512, '=/app/a')),
+    'a deletion': (log) => log.write('-/app/old'),
+    'the deletion of a child': (log) => log.each(['-/app/b/old'], 100_000),
+    'a cleanup job': (log) => log.each(many(30, '-/app/a')),
+  };
+  it.each(Object.keys(GOOD))('after %s by another client', (name) => {
+    const log = new Log();
+    GOOD[name]!(log.as(1n));
+    log.timeMs += 10_000;
+    const at = log.as(2n).write('-/app/b 1');
+    expect(log.undo(at)).toMatchObject({ offered: [], isIncomplete: false });
+  });
+
+  it('but the zxid of the mistake does, if only heartbeats follow', () => {
+    const log = new Log();
+    const at = log.as(1n).write('=/app/a');
+    log.as(2n).each(Array<string>(5).fill('=/app/beat'));
+    expect(log.undo(at + 1n).offered).toEqual([at]);
+  });
+});
+
+describe('the list', () => {
+  it('has one line for each heartbeat, however slow, and the default names the change behind them', () => {
+    const log = new Log();
+    const beat = (): unknown => [1n, 2n].map((author) => log.as(author).each([`=/app/beat${author}`], 30_000));
+    many(3, '').forEach(beat);
+    const at = log.as(3n).write('=/app/a');
+    many(3, '').forEach(beat);
+    expect(log.undo()).toMatchObject({
+      list: ['6 set in 6 writes (/app/beat1)', '6 set in 6 writes (/app/beat2)', '1 set (/app/a)'],
+      offered: [at],
+      notes: expect.stringContaining('--by 0x3.') as unknown,
+    });
+  });
+
+  it("has a line for a busy client's other write", () => {
+    const log = new Log().as(1n);
+    log.each([...Array<string>(9).fill('=/app/count'), '=/app/a', '=/app/count']);
+    expect(log.undo().list).toEqual(['10 set in 10 writes (/app/count)', '1 set (/app/a)']);
+  });
+
+  it.each(['each', 'commands'] as const)('has one line for a loop of sets (%s), whose start is offered', (loop) => {
+    const log = new Log().as(1n);
+    const at = log[loop](many(6, '=/app/a'));
+    expect(log.undo()).toMatchObject({ at: log.zxid - 1n, offered: [at], list: ['6 set in 6 writes (/app/a0, ...)'] });
+  });
+
+  it.each([
+    ['a few writes of a client', 1n, 3, 3],
+    ['the writes on servers that report no author', 0n, 5, 5],
+  ])('has a line for each of %s', (_, author, count, lines) => {
+    const log = new Log().as(author);
+    log.each(Array<string>(count).fill('=/app/a'));
+    expect(log.undo().list).toHaveLength(lines);
+  });
+
+  it.each([
+    [5_000, 1],
+    [100_000, 5],
+  ])('of commands that set one znode every %i ms has %i lines', (pauseMs, lines) => {
+    const log = new Log();
+    log.commands(Array<string>(5).fill('=/app/a'), pauseMs);
+    expect(log.undo().list).toHaveLength(lines);
+  });
+
+  it('does not offer the creation of the subtree as the change behind a heartbeat', () => {
+    const log = new Log();
+    log.as(1n).write('+/app', '+/app/a');
+    log.as(2n).write('+/app/status', '+/app/status/beat');
+    log.each(Array<string>(5).fill('=/app/status/beat'));
+    expect(log.undo()).toMatchObject({ offered: [], isIncomplete: false });
+    expect(log.undo().list).toHaveLength(2);
+  });
+
+  it('parts a deletion by hand from those of a cleanup job', () => {
+    const log = new Log();
+    log.as(1n).each(many(9, '-/app/a'));
+    log.as(2n).write('-/app/mine');
+    expect(log.undo().list).toEqual(['9 deleted in 9 writes (/app/a0, ...)', '1 deleted (/app/mine)']);
+  });
+});
+
+describe('after the deletion of a subtree', () => {
+  function deleted(author = 1n): Log {
+    const log = new Log().as(author);
+    log.each(['-/app/a', '-/app/b', '-/app 2']);
+    log.timeMs += 5_000;
+    return log.as(2n * author);
+  }
+  const REACTIONS: Record<string, (log: Log) => unknown> = {
+    'creates a key again': (log) => log.write('+/app', '+/app/a'),
+    'creates the parent again': (log) => log.write('+/app'),
+    'registers under a new name': (log) => log.each(['+/app', '+/app/instance']),
+    'creates a key again, and updates it for an hour': (log) => [
+      log.write('+/app', '+/app/a'),
+      log.each(Array<string>(60).fill('=/app/a'), 60_000),
+    ],
+  };
+  it.each(Object.keys(REACTIONS))('a service that %s is not taken for the mistake', (name) => {
+    const log = deleted();
+    REACTIONS[name]!(log);
+    expect(log.undo()).toMatchObject({ offered: [EPOCH], isIncomplete: true });
+    expect(log.undo(log.zxid - 1n).isIncomplete).toBe(false);
+    expect(log.undo(EPOCH)).toMatchObject({ offered: [], isIncomplete: false });
+  });
+
+  it('that holds without authors too', () => {
+    const log = deleted(0n);
+    const at = log.write('+/app', '+/app/a');
+    expect(log.undo()).toMatchObject({ at, offered: [EPOCH], isIncomplete: true });
+  });
+
+  const MISTAKES: Record<string, (log: Log) => unknown> = {
+    'a creation much later': (log) => [(log.timeMs += 100_000), log.write('+/app', '+/app/a')],
+    'a set by a third client': (log) => [log.write('+/app', '+/app/a'), log.as(3n).write('=/app/a')],
+    'a set once all is back': (log) => [log.write('+/app', '+/app/a', '+/app/b'), log.write('=/app/a')],
+  };
+  it.each(Object.keys(MISTAKES))('%s is a change of its own', (name) => {
+    const log = deleted();
+    MISTAKES[name]!(log);
+    expect(log.undo()).toMatchObject({ at: log.zxid - 1n, offered: [], isIncomplete: false });
+  });
+});

@@ -1,6 +1,7 @@
 /**
- * Groups the writes to a subtree into operations: what one command or script did. No write says
- * which command it belongs to, so this is a guess, and `doubts.ts` names the alternatives.
+ * Groups the writes to a subtree into operations: what one command or script did. Authors tell
+ * commands apart, but a shell loop has many, and a program makes good and bad writes as one. So
+ * this is a guess, and `doubts.ts` names the alternatives.
  */
 import type { ChangeListing, PastChange } from '@zkl/client-sdk/internal';
 import { epochOf } from '../base/zxid.js';
@@ -8,7 +9,7 @@ import { isBelow, parentOf } from '../transfer/entry.js';
 import { joinLoops, type Loop, PACE_FACTOR, PAUSE_MS_MAX, SLOW_PAUSE_MS_MAX, type Step } from './loops.js';
 
 /** The changes of one zxid. */
-export interface Write extends Pick<PastChange, 'zxid' | 'timeMs' | 'caller'> {
+export interface Write extends Pick<PastChange, 'zxid' | 'timeMs' | 'caller' | 'author'> {
   readonly changes: readonly PastChange[];
   /** Those that are not the routine of a recipe. */
   readonly counted: readonly PastChange[];
@@ -18,9 +19,6 @@ export interface Write extends Pick<PastChange, 'zxid' | 'timeMs' | 'caller'> {
 export interface Operation extends Pick<PastChange, 'zxid' | 'timeMs' | 'caller'> {
   /** Oldest first. Writes of other operations may lie between them. */
   readonly writes: readonly Write[];
-  readonly counts: Record<PastChange['type'], number>;
-  /** The path of one of its changes. */
-  readonly example: string;
   /** Whether it began before the change history does. */
   readonly isCut: 'no' | 'possibly' | 'probably';
   readonly loop: Loop | undefined;
@@ -128,13 +126,10 @@ export function operationsOf(
   return joinLoops(groups.reverse(), hasChildren).map(({ steps, loop }) => {
     const writes = steps.flatMap((step) => step.writes).sort((a, b) => Number(a.zxid - b.zxid));
     const { zxid, timeMs, caller } = writes[0]!;
-    const changes = writes.flatMap((write) => (write.counted.length > 0 ? write.counted : write.changes));
-    const counts = { created: 0, set: 0, deleted: 0 };
-    for (const { type } of changes) counts[type] += 1;
     const mayBeCut = !steps.some(({ isClosed }) => isClosed) && (writes.length > 1 || steps[0] === oldest);
     const isCut = mayBeCut ? judgeStart(root, writes, steps[0]!.paceMs, listing) : 'no';
     const parts = loop === 'emptying' && isCut === 'no' ? [zxid] : steps.map(({ first }) => first.zxid);
-    return { zxid, timeMs, caller, writes, counts, example: changes[0]!.path, isCut, loop, parts };
+    return { zxid, timeMs, caller, writes, isCut, loop, parts };
   });
 }
 
@@ -151,17 +146,34 @@ function emptiedFor(write: Write, deletedAloneBy: ReadonlyMap<string, Group>): G
 /**
  * The operation that continues a large write: the next one, or after a full transaction also one
  * that follows the writes of other clients. After a longer pause, a stalled `apply` looks like a
- * correct one that a mistake has followed.
+ * correct one that a mistake has followed. Another client continues it only as in a shell loop.
  */
 function continuation(write: Write, groups: readonly Group[], next: Group | undefined): Group | undefined {
   const later = groups
     .slice(-BETWEEN_MAX)
     .filter((group) => group.accepts(write, PAUSE_MS_MAX))
     .sort((a, b) => Number(a.first.zxid - b.first.zxid));
-  const adjacent = later.find((group) => group === next);
+  const isOwn = ({ first }: Group): boolean => first.author === write.author;
+  const adjacent = later.find((group) => group === next && (isOwn(group) || isNextPass(write, group.first)));
   if (!isFull(write) && bytesOf(write) < LARGE_BYTES) return adjacent;
   const mayBeRest = (first: Write): boolean => (isFull(write) ? first.counted.length > 1 : isLarge(first));
-  return later.find(({ first }) => mayBeRest(first) && !haveCommonPath(write, first)) ?? adjacent;
+  return later.filter(isOwn).find(({ first }) => mayBeRest(first) && !haveCommonPath(write, first)) ?? adjacent;
+}
+
+/** Whether a large write and the next one look like the same command for two subtrees. */
+function isNextPass(write: Write, next: Write): boolean {
+  if (isLarge(next)) return !haveCommonPath(write, next);
+  return deletesOnly(write.changes) && deletesOnly(next.changes) && parentOf(topOf(write)) === parentOf(topOf(next));
+}
+
+/** The changes by which the writes are described. */
+export function changesOf(writes: readonly Write[]): PastChange[] {
+  return writes.flatMap((write) => (write.counted.length > 0 ? write.counted : write.changes));
+}
+
+/** The operation that a write belongs to. */
+export function operationAt(operations: readonly Operation[], zxid: bigint): Operation | undefined {
+  return operations.find(({ writes }) => writes.some((write) => write.zxid === zxid));
 }
 
 /** One command writes no znode twice, so such writes belong to different commands. */
@@ -211,8 +223,8 @@ function deletesOnly(changes: readonly PastChange[]): boolean {
 function writesOf(changes: readonly PastChange[], isRoutine: (change: PastChange) => boolean): Write[] {
   const writes: (Write & { changes: PastChange[]; counted: PastChange[] })[] = [];
   for (const change of changes) {
-    const { zxid, timeMs, caller } = change;
-    if (writes.at(-1)?.zxid !== zxid) writes.push({ zxid, timeMs, caller, changes: [], counted: [] });
+    const { zxid, timeMs, caller, author } = change;
+    if (writes.at(-1)?.zxid !== zxid) writes.push({ zxid, timeMs, caller, author, changes: [], counted: [] });
     writes.at(-1)!.changes.push(change);
     if (!isRoutine(change)) writes.at(-1)!.counted.push(change);
   }

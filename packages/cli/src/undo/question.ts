@@ -3,6 +3,7 @@ import { isZklError } from '@zkl/client-sdk';
 import { formatZxid } from '../base/zxid.js';
 import { callOptions, type Context } from '../framework/context.js';
 import { showName } from '../output/bytes.js';
+import { countOf } from '../output/stat.js';
 import type { RecentChanges } from './recent-changes.js';
 import type { EarlierTree } from './target.js';
 
@@ -30,19 +31,21 @@ export async function readClusterName(context: Context): Promise<ClusterName> {
 /** @param backup - Undefined if the earlier state is from the change history. */
 export function describeUndo(
   cluster: ClusterName,
-  { root, zxid, isForeign }: EarlierTree,
+  { root, zxid, isForeign, by }: EarlierTree,
   recent: RecentChanges,
   backup: { readonly from: string; readonly timeMs: number } | undefined,
 ): string[] {
   const { listing, znodes } = recent;
-  const first = listing?.changes.find((change) => change.zxid > zxid && !znodes.isRoutine(change));
-  const next = first ?? listing?.changes.find((change) => change.zxid > zxid);
+  const undone = listing?.changes.filter((change) => change.zxid > zxid && by?.has(change.author) !== false) ?? [];
+  const first = undone.find((change) => !znodes.isRoutine(change));
+  const next = first ?? undone[0];
   const timeMs = backup?.timeMs ?? next?.timeMs ?? 0;
   const time = timeMs === 0 ? '' : `${backup ? 'at' : 'before'} ${new Date(timeMs).toISOString()}, `;
   const origin = isForeign ? ', which is of ANOTHER CLUSTER, or from before a restore' : '';
+  const only = by === undefined ? '' : `, but only for the writes of ${countOf(by.size, 'client', 'clients')}`;
   const lines = [
     `${root} on ${cluster.text}`,
-    `goes back to its state ${time}at zxid ${formatZxid(zxid)}`,
+    `goes back to its state ${time}at zxid ${formatZxid(zxid)}${only}`,
     `from ${backup ? backup.from + origin : "the servers' change history, which lacks changes of quotas and ACLs"}`,
   ];
   if (backup === undefined && first !== undefined && znodes.isUndo(first))

@@ -3,7 +3,9 @@ import { type ChangeListing, isJobChild, listChanges } from '@zkl/client-sdk/int
 import { callOptions, type Context } from '../framework/context.js';
 import { type Entry, nameOf, parentOf, toAbsolute } from '../transfer/entry.js';
 import type { Snapshot } from '../transfer/snapshot.js';
-import { type Operation, operationsOf } from './operations.js';
+import type { LoggedChanges } from './logged-changes.js';
+import { operationsOf } from './operations.js';
+import { type Timeline, timelineOf } from './timeline.js';
 import { ZnodeChanges } from './znode-changes.js';
 
 /** The changes that led to the present state of a subtree, as far as the servers remember them. */
@@ -12,18 +14,23 @@ export class RecentChanges {
   /** Undefined if the servers are too old to list changes. */
   readonly listing: ChangeListing | undefined;
   readonly #root: string;
+  #timeline: Timeline | undefined;
 
-  private constructor(present: Snapshot, listing: ChangeListing | undefined) {
+  constructor(present: Snapshot, listing: ChangeListing | undefined) {
     this.listing = listing;
     this.znodes = new ZnodeChanges(present, listing?.changes ?? []);
     this.#root = present.root;
   }
 
-  /** @param isEnough - Whether one server's change history reaches back far enough. */
+  /**
+   * @param isEnough - Whether one server's change history reaches back far enough.
+   * @param log - The changes that come before those of the servers.
+   */
   static async read(
     context: Context,
     present: Snapshot,
     isEnough: (listing: ChangeListing) => boolean,
+    log?: LoggedChanges,
   ): Promise<RecentChanges> {
     const client: Client = await context.connection.client();
     const { root, zxid } = present;
@@ -32,7 +39,7 @@ export class RecentChanges {
       if (!isZklError(error, 'UNIMPLEMENTED')) throw error;
       return undefined;
     });
-    const recent = new RecentChanges(present, listing);
+    const recent = new RecentChanges(present, listing && log ? log.before(listing) : listing);
     if (!isJobChild(nameOf(root)) || parentOf(root) === '') return recent;
     // The root may belong to a job whose record is outside the subtree.
     const [parent] = (await client.multiRead([{ get: parentOf(root) }], call)).answers;
@@ -57,10 +64,11 @@ export class RecentChanges {
     }
   }
 
-  /** The operations that `undo` can take back, oldest first. The routine of recipes is left out. */
-  operations(): readonly Operation[] {
+  get timeline(): Timeline {
     const { listing, znodes } = this;
-    if (listing === undefined) return [];
-    return operationsOf(this.#root, listing, znodes.isRoutine.bind(znodes), znodes.hasChildren.bind(znodes));
+    return (this.#timeline ??= timelineOf(
+      listing?.changes ?? [],
+      listing ? operationsOf(this.#root, listing, znodes.isRoutine.bind(znodes), znodes.hasChildren.bind(znodes)) : [],
+    ));
   }
 }

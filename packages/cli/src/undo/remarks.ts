@@ -16,6 +16,8 @@ const LOSSES = {
   lostCounter: (what) =>
     `Not restored: ${what}, created after the earlier state. The numbers of sequential children start again there.`,
   blocked: (what) => `Not restored: ${what}, whose path is now an ephemeral znode, or whose parent cannot return.`,
+  overwritten: (what) =>
+    `Not taken back: ${what}, which another client has written since, or given a child. \`history <path>\` shows the values, so that you can set the right one.`,
   ttl: (what) => `A client has created ${what} again, and so added or removed a TTL. Only a new znode can change that.`,
   quota: (what) =>
     `Not restored: the quota of ${what}. Use \`quota set\`. Only a backup has the limits, which \`undo --from\` shows here.`,
@@ -41,12 +43,11 @@ export type Remark = keyof typeof LOSSES | keyof typeof NOTES;
 /** Collects the remarks about each path. */
 export class Remarks {
   /** The paths with a remark that makes the result incomplete. */
-  readonly losses: string[] = [];
+  readonly losses = new Set<string>();
   readonly #paths = new Map<string, Examples>();
 
-  /** All remarks about one path must be added in a row. */
   add(remark: Remark, path: string, detail?: string): void {
-    if (remark in LOSSES && this.losses.at(-1) !== path) this.losses.push(path);
+    if (remark in LOSSES) this.losses.add(path);
     if (!this.#paths.has(remark)) this.#paths.set(remark, new Examples());
     this.#paths.get(remark)!.add(detail ? `${path} ${detail}` : path);
   }

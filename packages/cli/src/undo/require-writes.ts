@@ -2,11 +2,14 @@
  * A transaction guards only the znodes that it writes, so it would miss any other change of the
  * subtree. These checks plan the undo again, and compare the writes that it then needs.
  */
+import type { ChangeListing } from '@zkl/client-sdk/internal';
 import type { Context } from '../framework/context.js';
 import { forEachItem, toAbsolute } from '../transfer/entry.js';
 import { isWrite, plan, type Step } from '../transfer/plan.js';
 import { readSubtree } from '../transfer/read-source.js';
 import { changed } from '../transfer/write-changes.js';
+import { requireAuthors } from './by-author.js';
+import type { LoggedChanges } from './logged-changes.js';
 import { RecentChanges } from './recent-changes.js';
 import { type EarlierTree, targetOf } from './target.js';
 import { undoSteps } from './undo-steps.js';
@@ -20,9 +23,13 @@ export async function requireSameWrites(
   past: EarlierTree,
   since: bigint,
   shown: Iterable<Step>,
+  log: LoggedChanges | undefined,
 ): Promise<void> {
   using later = await readSubtree(context, past.root, { withAttributes: true, withZxids: past.isBackup });
-  const recent = await RecentChanges.read(context, later, ({ rememberedAfter }) => rememberedAfter <= past.zxid);
+  const isEnough = (listing: ChangeListing): boolean =>
+    (log?.before(listing) ?? listing).rememberedAfter <= past.zxid && (listing.hasAuthors || past.by === undefined);
+  const recent = await RecentChanges.read(context, later, isEnough, log);
+  if (past.by !== undefined) requireAuthors(recent.listing, past.zxid);
   using target = await targetOf(past, later, recent);
   const unseen = new Map<string, Step>();
   for (const step of shown) if (isChange(step)) unseen.set(step.path, step);

@@ -21,6 +21,7 @@ class Story {
   #at = 0n;
   #rememberedAfter = 0n;
   #isJoined = false;
+  #author = 1n;
 
   constructor() {
     this.put('', '');
@@ -78,6 +79,12 @@ class Story {
     return this.together(() => this.put(path, text).put(`${path}/token`, token));
   }
 
+  /** The following writes are those of this author. */
+  as(author: bigint): this {
+    this.#author = author;
+    return this;
+  }
+
   /** Marks the state that `undo` goes back to. */
   at(): this {
     [this.#at, this.#past] = [this.#zxid, this.#entries()];
@@ -100,14 +107,14 @@ class Story {
     return { present, znodes: new ZnodeChanges(present, this.changes) };
   }
 
-  async undo({ isBackup = false, partialThrough = 0n } = {}) {
+  async undo({ isBackup = false, partialThrough = 0n, by = undefined as Set<bigint> | undefined } = {}) {
     const { present, znodes } = this.read();
     const listing = {
       changes: this.changes,
       rememberedAfter: this.#rememberedAfter,
       partialThrough,
     } as Partial<ChangeListing>;
-    const past = { root: '/r', zxid: this.#at, entries: () => this.#past, isBackup, isForeign: false };
+    const past = { root: '/r', zxid: this.#at, entries: () => this.#past, isBackup, isForeign: false, by };
     using target = await targetOf(past, present, { listing: listing as ChangeListing, znodes });
     return {
       values: Object.fromEntries([...target].filter(textOf).map((each) => [each.path, textOf(each)])),
@@ -138,6 +145,7 @@ class Story {
       zxid: this.#zxid,
       timeMs: 0,
       caller: '',
+      author: this.#author,
       dataLength,
       previousData,
       deleted,
@@ -603,4 +611,79 @@ test.each(['release', 'set'])('a lease of a backup stays, and is named, if only 
   using target = await targetOf(past, present, { listing, znodes });
   expect(target.notRestored).toEqual(['/r/lease']);
   expect([...target].map(textOf)).toEqual(['', 'b']);
+});
+
+describe('with --by', () => {
+  const [WRONG, OTHER, SERVERS] = [2n, 3n, 0n];
+  const start = (s: Story): Story => s.put('/a', '1').put('/b', '1').at().as(WRONG);
+  const rows: readonly Row[] = [
+    [
+      "only that client's writes go back",
+      (s) => start(s).put('/a', '2').put('/c', '2').as(OTHER).put('/b', '3').put('/d', '3'),
+      { '/a': '1', '/b': '3', '/d': '3' },
+    ],
+    ["another client's deletion stays", (s) => start(s).put('/a', '2').as(OTHER).remove('/b'), { '/a': '1' }],
+    [
+      'a znode that another client has written since stays',
+      (s) => start(s).put('/a', '2').remove('/b').as(OTHER).put('/a', '3').put('/b', '3'),
+      { '/a': '3', '/b': '3' },
+      ['/a', '/b'],
+    ],
+    [
+      'so does one that another client has deleted since',
+      (s) => start(s).put('/a', '2').as(OTHER).remove('/a'),
+      { '/b': '1' },
+      ['/a'],
+    ],
+    [
+      'and one that both have written in turn',
+      (s) => start(s).put('/a', '2').as(OTHER).put('/a', '3').as(WRONG).put('/a', '4'),
+      { '/a': '4', '/b': '1' },
+      ['/a'],
+    ],
+    [
+      'a znode that is already back is not named',
+      (s) => start(s).put('/a', '2').put('/c', '2').as(OTHER).put('/a', '1').remove('/c'),
+      { '/a': '1', '/b': '1' },
+    ],
+    [
+      'a znode gets what another client wrote before the mistake',
+      (s) => start(s).as(OTHER).put('/a', '3').put('/c', '3').as(WRONG).put('/a', '2').remove('/c'),
+      { '/a': '3', '/b': '1', '/c': '3' },
+    ],
+    [
+      "a new znode stays for another client's child",
+      (s) => s.at().as(WRONG).put('/c', '2').as(OTHER).put('/c/d', '3'),
+      { '/c': '2', '/c/d': '3' },
+      ['/c'],
+    ],
+    [
+      'a child does not return if another client has deleted its parent',
+      (s) => s.put('/a/b', '1').at().as(WRONG).remove('/a/b').as(OTHER).remove('/a'),
+      {},
+      ['/a/b'],
+    ],
+    [
+      'a container that the servers have deleted returns with its child',
+      (s) =>
+        s.put('/a', 'c', { container: true }).put('/a/b', '1').at().as(WRONG).remove('/a/b').as(SERVERS).remove('/a'),
+      { '/a': 'c', '/a/b': '1' },
+    ],
+    [
+      'a fenced value returns as its holder last wrote it',
+      (s) => s.fenced('/v', '1', T1).at().as(OTHER).fenced('/v', '2', T2).as(WRONG).remove('/v'),
+      { '/v': '2', '/v/token': T2 },
+    ],
+  ];
+  test.for(rows)('%s', async ([, tell, values, named = []]) => {
+    const result = await tell(new Story()).undo({ by: new Set([WRONG]) });
+    expect({ values: result.values, named: result.named }).toEqual({ values, named });
+  });
+
+  test('the token of a holder that may have read the wrong value is raised', async () => {
+    const story = new Story().fenced('/v', '1', T1).at().as(WRONG).put('/v', 'oops').as(OTHER).put('/v/token', T2);
+    const { values } = await story.undo({ by: new Set([WRONG]) });
+    expect(values['/v']).toBe('1');
+    expect(BigInt(values['/v/token']!)).toBeGreaterThan(BigInt(T2));
+  });
 });

@@ -5,6 +5,7 @@ import { pairs } from '../transfer/plan.js';
 import { findSkippedSequences } from '../transfer/sequences.js';
 import type { Snapshot } from '../transfer/snapshot.js';
 import { type Spool, spooled } from '../transfer/spool.js';
+import { revert, type Reverted } from './by-author.js';
 import { type Change, type Circumstances, decide, type Decision, type Versions } from './decide.js';
 import type { RecentChanges } from './recent-changes.js';
 import { type Remark, Remarks } from './remarks.js';
@@ -19,6 +20,8 @@ export interface EarlierTree {
   readonly isBackup: boolean;
   /** It is from another cluster, so no listed change has led from it to the present. */
   readonly isForeign: boolean;
+  /** With `--by`: only the writes of these authors are taken back. */
+  readonly by?: ReadonlySet<bigint> | undefined;
 }
 
 /** The subtree that `undo` writes, and how it differs from the earlier state. */
@@ -36,6 +39,8 @@ interface Ancestor extends Decision {
   readonly path: string;
   /** If `undo` replaces its value: the zxid of its last change. */
   readonly wrongSince?: bigint | undefined;
+  /** With `--by`: it exists, and is to be deleted. */
+  readonly isUnwanted?: boolean;
   isAdded?: boolean;
 }
 
@@ -57,7 +62,7 @@ export async function targetOf(
   const gap = listing === undefined || until > past.zxid || past.isForeign ? { after: past.zxid, until } : undefined;
   const partialThrough = listing?.partialThrough ?? 0n;
   const ttlGap = past.isBackup && partialThrough > past.zxid ? { after: past.zxid, until: partialThrough } : undefined;
-  const builder = new Builder(past.zxid, present, znodes, gap, ttlGap);
+  const builder = new Builder(past, present, znodes, gap, ttlGap);
   // An entry without data only brings its path into the merge.
   using earlier = await spooled<Entry, Entry>(async (spool) => {
     for (const entry of past.entries()) {
@@ -85,7 +90,7 @@ export async function targetOf(
   return {
     ...tree,
     hasZnodes: hasZnodes || wasOnlyBetween,
-    notRestored: remarks.losses,
+    notRestored: [...remarks.losses],
     notes: wasOnlyBetween ? [...notes, BETWEEN_NOTE] : notes,
   };
 }
@@ -104,6 +109,7 @@ class Builder {
   hasZnodes = false;
   readonly #root: string;
   readonly #pastZxid: bigint;
+  readonly #by: EarlierTree['by'];
   readonly #znodes: ZnodeChanges;
   readonly #circumstances: Circumstances;
   /** The servers forget the changes of TTL znodes earlier than others. */
@@ -117,7 +123,7 @@ class Builder {
   readonly #counters: { readonly znode: Ancestor; readonly remark: Remark }[] = [];
 
   constructor(
-    pastZxid: bigint,
+    { zxid: pastZxid, by }: EarlierTree,
     present: Snapshot,
     znodes: ZnodeChanges,
     gap: Circumstances['gap'],
@@ -125,30 +131,36 @@ class Builder {
   ) {
     this.#root = present.root;
     this.#pastZxid = pastZxid;
+    this.#by = by;
     this.#znodes = znodes;
     this.#circumstances = { presentZxid: present.zxid, gap, authorOf: znodes.authorsAfter(pastZxid) };
     this.#ttlCircumstances = { ...this.#circumstances, gap: gap ?? ttlGap };
     this.#skippedSequences = findSkippedSequences(present);
   }
 
-  add(spool: Spool<Entry>, relative: string, past: Entry | undefined, present: Entry | undefined): void {
+  add(spool: Spool<Entry>, relative: string, earlier: Entry | undefined, present: Entry | undefined): void {
     const { recipes } = this.#znodes;
     const path = toAbsolute(this.#root, relative);
     const parent = this.#enter(relative);
     const now = present?.ephemeral ? undefined : present;
     if (now !== undefined) this.#position += 1;
-    const changes = this.#znodes.after(path, this.#pastZxid);
-    const lastZxid = changes.at(-1)?.zxid ?? 0n;
     const hasCounter = now !== undefined && this.#skippedSequences.has(this.#position);
-    const parentWrongSince = parent?.wrongSince;
-    const versions = { path, past, now, changes, isNamed: relative === '', hasCounter, parentWrongSince };
-    const circumstances = past?.ttlMs === undefined ? this.#circumstances : this.#ttlCircumstances;
-    const decision = decide(recipes.policyOf(path), versions, circumstances);
+    const { decision, versions } = this.#decide({
+      path,
+      past: earlier,
+      now,
+      changes: this.#znodes.after(path, this.#pastZxid),
+      isNamed: relative === '',
+      hasCounter,
+      parentWrongSince: parent?.wrongSince,
+    });
+    const { past, changes } = versions;
+    const lastZxid = changes.at(-1)?.zxid ?? 0n;
     const { entry, isOptional = false } = decision;
     // A repeated `undo` finds the changes of what an earlier one has moved.
     const moved = decision.moved?.filter((each) => this.#znodes.after(each.path, this.#pastZxid).length === 0) ?? [];
     const isWanted = (entry !== undefined && !isOptional) || moved.length > 0;
-    this.hasZnodes ||= isWanted || past !== undefined || present !== undefined;
+    this.hasZnodes ||= isWanted || earlier !== undefined || present !== undefined;
 
     const isOrphan = parent !== undefined && parent.entry === undefined;
     // The descendants of a sequential znode share its fate, which may be that it was consumed.
@@ -156,7 +168,7 @@ class Builder {
       const isBlocked = isOrphan || present?.ephemeral === true || (parent === undefined && moved.length > 0);
       const remarks = isBlocked && isWanted ? (['blocked'] as const) : (decision.remarks ?? []);
       for (const remark of remarks) this.remarks.add(remark, path);
-      this.hasZnodes ||= this.remarks.losses.length > 0;
+      this.hasZnodes ||= this.remarks.losses.size > 0;
     }
     if (present?.ephemeral || (!isOrphan && isWanted)) this.#addAncestors(spool);
     if (isOrphan || present?.ephemeral) return void this.#open.push({ path: relative });
@@ -168,10 +180,18 @@ class Builder {
       this.remarks.add('ttl', path);
     if (parent === undefined && recipes.isRootRewound && (this.#circumstances.gap || changes.some(isFencedSet)))
       this.remarks.add('fencedRoot', path);
+    const isUnwanted = this.#by !== undefined && isOptional && now !== undefined && !isBareContainer(now);
     const written = entry && toWritten(entry, versions, this.#pastZxid);
-    this.#open.push({ path: relative, entry: written, wrongSince: isReplaced ? lastZxid : undefined });
+    this.#open.push({ path: relative, entry: written, wrongSince: isReplaced ? lastZxid : undefined, isUnwanted });
     if (written !== undefined && !isOptional) this.#addAncestors(spool);
-    else if (!now && !past && entry && !isBareContainer(entry) && recipes.hadSequentialChild(path)) {
+    else if (
+      !now &&
+      !past &&
+      changes.length > 0 &&
+      entry &&
+      !isBareContainer(entry) &&
+      recipes.hadSequentialChild(path)
+    ) {
       const remark = changes.at(-1)?.extent === 'alone' ? 'presumed' : 'lostCounter';
       this.#counters.push({ znode: this.#open.at(-1)!, remark });
     }
@@ -181,6 +201,13 @@ class Builder {
   finish(): void {
     for (const { znode, remark } of this.#counters)
       if (!znode.isAdded) this.remarks.add(remark, toAbsolute(this.#root, znode.path));
+  }
+
+  #decide(versions: Versions): Reverted {
+    const policy = this.#znodes.recipes.policyOf(versions.path);
+    const circumstances = versions.past?.ttlMs === undefined ? this.#circumstances : this.#ttlCircumstances;
+    if (this.#by !== undefined) return revert(this.#by, policy, versions, circumstances);
+    return { decision: decide(policy, versions, circumstances), versions };
   }
 
   /** Returns the parent, unless the path is the root. */
@@ -201,6 +228,7 @@ class Builder {
       if (each.entry === undefined || each.isAdded) continue;
       each.isAdded = true;
       spool.add(each.entry);
+      if (each.isUnwanted === true) this.remarks.add('overwritten', toAbsolute(this.#root, each.path));
     }
   }
 }

@@ -6,6 +6,9 @@ import { CommandError, EXIT_UNKNOWN } from '../output/explain-error.js';
 import { runPlan } from '../transfer/run-plan.js';
 import type { Snapshot } from '../transfer/snapshot.js';
 import type { TransferOptions } from '../transfer/transfer-options.js';
+import { lastChangesOf } from './change-list.js';
+import type { LoggedChanges } from './logged-changes.js';
+import { authorAt, OtherClients, revertHint } from './other-clients.js';
 import type { RecentChanges } from './recent-changes.js';
 import { requireRestored, requireSameWrites } from './require-writes.js';
 import { RescueFile } from './rescue-file.js';
@@ -16,8 +19,11 @@ import { undoSteps } from './undo-steps.js';
 /** An `undo` that has been decided. */
 export interface Undo {
   readonly past: EarlierTree;
+  /** The user has not chosen the earlier state. */
+  readonly isDefault: boolean;
   readonly present: Snapshot;
   readonly recent: RecentChanges;
+  readonly log: LoggedChanges | undefined;
   readonly target: Target;
   readonly notes: readonly string[];
   /** False if a part of the mistake stays, or probably does. */
@@ -39,7 +45,9 @@ export async function writeUndo(context: Context, undo: Undo): Promise<number> {
   const steps = undoSteps(target, present, recipes);
   const again = undoLine(context, root, at, ...kept);
   const rescue = new RescueFile(context, root, steps, recipes);
+  const others = new OtherClients(past, recent);
   let isWritten = false;
+  let undoBy: string | undefined;
   try {
     const code = await runPlan(context, {
       result: {
@@ -49,18 +57,23 @@ export async function writeUndo(context: Context, undo: Undo): Promise<number> {
         undoAt: hexZxid(present.zxid),
         notRestored: target.notRestored,
         complete: undo.isComplete,
+        get undoBy(): string | null {
+          return undoBy ?? null;
+        },
+        lastChanges: output.json ? lastChangesOf(recent) : [],
       },
       destination: present,
       options,
       beganMs,
       steps,
       unchangedText: undo.notes.length > 0 ? 'unchanged, but see the notes' : undefined,
-      review: () => Promise.resolve(undo.notes),
+      inspect: (step) => others.inspect(step),
+      review: () => Promise.resolve([...others.notes(), ...undo.notes]),
       confirm: canConfirm(context)
         ? async () => {
             for (const line of undo.describe()) output.note(line);
             await confirm(context, 'Apply these changes?');
-            await requireSameWrites(context, past, present.zxid, steps());
+            await requireSameWrites(context, past, present.zxid, steps(), undo.log);
           }
         : undefined,
       beforeSplit: async () => {
@@ -70,25 +83,37 @@ export async function writeUndo(context: Context, undo: Undo): Promise<number> {
       onCommitted: (writes) => (rescue.committed += writes),
       verify: async (zxid) => {
         isWritten = true;
-        await requireRestored(context, past, recent, { since: present.zxid, written: zxid });
+        // With --by, others may write anywhere, and each transaction has guarded its own znodes.
+        if (past.by !== undefined) undoBy = await authorAt(context, root, zxid);
+        else await requireRestored(context, past, recent, { since: present.zxid, written: zxid });
       },
       get resumeHint(): string {
         return `Run ${again} to finish.${rescue.hint}`;
       },
       changedHint: () =>
-        `Stop the client that writes there, or undo a smaller subtree. Then review the differences with ${undoLine(context, root, at, ...kept, '--dry-run')}.${rescue.hint}`,
+        past.by === undefined
+          ? `Stop the client that writes there, or undo a smaller subtree. Then review the differences with ${undoLine(context, root, at, ...kept, '--dry-run')}.${rescue.hint}`
+          : `Run ${again} again. It leaves what other clients have written.${rescue.hint}`,
     });
     await rescue.remove();
-    if (isWritten) output.note(reversalHint(context, root, present.zxid, recent));
+    if (isWritten) output.note(reversalHint(context, root, present.zxid, recent, undoBy));
     return code;
   } catch (error) {
     await (error instanceof CommandError && error.exitCode === EXIT_UNKNOWN ? rescue.trim() : rescue.remove());
-    throw error;
+    if (!(error instanceof CommandError) || error.code !== 'CHANGED') throw error;
+    const hint = await revertHint(context, undo);
+    throw hint === undefined ? error : new CommandError(error.code, error.message, hint + rescue.hint, error);
   }
 }
 
 /** With servers before release 0.11, only `export` can read the earlier state. */
-function reversalHint(context: Context, root: string, before: bigint, { listing }: RecentChanges): string {
-  if (listing !== undefined) return `${undoLine(context, root, before)} undoes this`;
+function reversalHint(
+  context: Context,
+  root: string,
+  before: bigint,
+  { listing }: RecentChanges,
+  by: string | undefined,
+): string {
+  if (listing !== undefined) return `${undoLine(context, root, before, ...(by ? ['--by', by] : []))} undoes this`;
   return `${commandLine(context, ['export', root, '--at', hexZxid(before)])} has the values from before this`;
 }

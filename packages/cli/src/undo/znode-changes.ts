@@ -127,8 +127,10 @@ export class ZnodeChanges {
       const isRepeated = earlier.some((each) => isSameValue(each.before, before) && isSameValue(each.after, after));
       return earlier.slice(isRepeated ? -1 : 0).some((each) => isSameValue(each.before, after));
     };
+    // A service that creates its empty parents again restores nothing.
+    const hasValue = ({ type: kind, after }: ZnodeChange): boolean => kind === 'set' || !!after?.length;
     return (
-      written.length > 0 && written.every((change) => !isSameValue(change.before, change.after) && isReturn(change))
+      written.some(hasValue) && written.every((change) => !isSameValue(change.before, change.after) && isReturn(change))
     );
   }
 
@@ -146,11 +148,16 @@ export class ZnodeChanges {
   }
 }
 
-function toChange(root: string, { type, path, zxid, previousData, deleted }: PastChange, write: Draft[]): Draft {
+function toChange(
+  root: string,
+  { type, path, zxid, author, previousData, deleted }: PastChange,
+  write: Draft[],
+): Draft {
   return {
     type,
     path,
     zxid,
+    client: author,
     write,
     before: type === 'created' ? undefined : previousData,
     after: type === 'deleted' ? undefined : null,

@@ -18,7 +18,7 @@ import type { Endpoint } from '../engine/cluster/endpoint.js';
 const OTHER_TIMEOUT_MS = 2_000;
 
 /** One change of a znode that is not ephemeral. */
-export interface PastChange extends Pick<ProtoChange, 'path' | 'zxid' | 'timeMs' | 'caller' | 'dataLength'> {
+export interface PastChange extends Pick<ProtoChange, 'path' | 'zxid' | 'timeMs' | 'caller' | 'author' | 'dataLength'> {
   readonly type: ChangeType;
   readonly previousData: Uint8Array | null;
   readonly deleted: DeletedZnode | undefined;
@@ -36,13 +36,15 @@ export interface ChangeListing {
   readonly partialThrough: bigint;
   /** The last zxid of each recent epoch that has ended. Servers of release 0.11 report none. */
   readonly epochEnds: readonly bigint[];
+  /** False if a server up to release 0.12 has listed any part. Every author is then 0. */
+  readonly hasAuthors: boolean;
 }
 
 /**
  * Lists the changes at or below `path`, up to the zxid `until`.
  *
  * @param isEnough - If it returns false, the other servers are asked too, because the change
- *   history of each one reaches back only to its own last start.
+ *   history of each one reaches back only to its own last start, and some may report no authors.
  * @throws {@link ZklError} `UNIMPLEMENTED` from a server before release 0.11.
  */
 export async function listChanges(
@@ -64,13 +66,19 @@ export async function listChanges(
       return endpoint ? access.ask(endpoint, question, soon) : access.read(question, options);
     });
   let best = await listAt();
-  if (isEnough(best) || best.rememberedAfter === 0n || access.route.kind === 'server') return best;
+  if (isEnough(best) || (best.rememberedAfter === 0n && best.hasAuthors) || access.route.kind === 'server') return best;
   if (access.options.discover) await access.learnMembers(soon).catch(ignoreIfDown);
   for (const endpoint of access.router.endpoints.filter(({ serverId }) => serverId !== undefined)) {
     const other = await listAt(endpoint).catch(ignoreIfDown);
-    if (other !== undefined && other.rememberedAfter < best.rememberedAfter) best = other;
+    if (other !== undefined && isBetter(other, best, isEnough)) best = other;
   }
   return best;
+}
+
+function isBetter(one: ChangeListing, other: ChangeListing, isEnough: (listing: ChangeListing) => boolean): boolean {
+  if (isEnough(one) !== isEnough(other)) return isEnough(one);
+  if (one.rememberedAfter !== other.rememberedAfter) return one.rememberedAfter < other.rememberedAfter;
+  return one.hasAuthors && !other.hasAuthors;
 }
 
 function ignoreIfDown(error: unknown): undefined {
@@ -87,6 +95,7 @@ async function allPages(
   const epochEnds: bigint[] = [];
   let [rememberedAfter, archivedThrough, partialThrough] = [0n, 0n, 0n];
   let sinceMs = 0;
+  let hasAuthors = true;
   let cursor = '';
   do {
     const page = await ask(cursor);
@@ -95,21 +104,25 @@ async function allPages(
     if (page.rememberedAfterZxid > rememberedAfter) rememberedAfter = page.rememberedAfterZxid;
     if (page.archivedThroughZxid > archivedThrough) archivedThrough = page.archivedThroughZxid;
     if (page.partialThroughZxid > partialThrough) partialThrough = page.partialThroughZxid;
+    hasAuthors &&= page.reportsAuthors;
     epochEnds.push(...page.epochEndZxids);
     sinceMs = Math.max(sinceMs, page.changesSinceMs);
     cursor = page.nextCursor;
   } while (cursor !== '' && (found.at(-1)?.zxid ?? 0n) <= until);
   const changes = found
     .filter(({ zxid }) => zxid > rememberedAfter && zxid <= until)
-    .map(({ type, path, zxid, timeMs, caller: name, dataLength, previousData = null, deleted }): PastChange => ({
-      type: type === ProtoType.CREATED ? 'created' : type === ProtoType.SET ? 'set' : 'deleted',
-      path: caller.unrooted(path),
-      caller: name,
-      zxid,
-      timeMs,
-      dataLength,
-      previousData,
-      deleted,
-    }));
-  return { changes, rememberedAfter, sinceMs, archivedThrough, partialThrough, epochEnds };
+    .map(
+      ({ type, path, zxid, timeMs, caller: name, author, dataLength, previousData = null, deleted }): PastChange => ({
+        type: type === ProtoType.CREATED ? 'created' : type === ProtoType.SET ? 'set' : 'deleted',
+        path: caller.unrooted(path),
+        caller: name,
+        author: hasAuthors ? author : 0n,
+        zxid,
+        timeMs,
+        dataLength,
+        previousData,
+        deleted,
+      }),
+    );
+  return { changes, rememberedAfter, sinceMs, archivedThrough, partialThrough, epochEnds, hasAuthors };
 }

@@ -130,6 +130,7 @@ const registry = /*@__PURE__*/ describeOutline({
       archivedThroughZxid: 4,
       partialThroughZxid: 4,
       epochEndZxids: [8,4,"repeated"],
+      reportsAuthors: 8,
     },
     EndSessionRequest: {
       sessionId: 4,
@@ -256,6 +257,7 @@ const registry = /*@__PURE__*/ describeOutline({
       dataLength: 13,
       deleted: "DeletedZnode",
       previousData: [8,12,"optional"],
+      author: 4,
     },
     Member: {
       serverId: 13,

@@ -123,6 +123,15 @@ export class ExactlyOnce {
     return this.#canStoreReply(reader, this.clients.rows.get(client, c.KEPT)) ? 'apply' : 'TOO_MANY_REQUESTS';
   }
 
+  /** The halves of a hash of the client id that was just admitted. It has no seed. */
+  get clientHashA(): number {
+    return this.clients.rows.get(this.#client, c.ID_A);
+  }
+
+  get clientHashB(): number {
+    return this.clients.rows.get(this.#client, c.ID_B);
+  }
+
   /** Stores the result of the write just applied, so that a retry gets the same result. */
   remember(requestId: number, result: Result): void {
     this.#writer.reset();

@@ -1,13 +1,20 @@
-import type { ChangeVisitor } from '@zkl/server/backup';
+import type { ChangeVisitor, Moment } from '@zkl/server/backup';
 import { formatZxid, hexZxid } from '../../base/zxid.js';
 import type { Context } from '../../framework/context.js';
 import { jsonValue, showName, showValue } from '../../output/bytes.js';
 import { countOf } from '../../output/stat.js';
 import { isBelow, toAbsolute, toRelative } from '../../transfer/entry.js';
 import { parseMoment, toBigint } from '../../transfer/moment.js';
-import { describeMoment, pathInBackup, readerOf, znodesOf } from '../../transfer/read-backup.js';
+import { describeMoment, pathInBackup, readerOf, subtreeOf, znodesOf } from '../../transfer/read-backup.js';
 import { requirePath } from '../../transfer/read-source.js';
 import { showNotes } from '../../transfer/report.js';
+import { lastChangesOf, showLastChanges } from '../../undo/change-list.js';
+import { LoggedChanges } from '../../undo/logged-changes.js';
+import { RecentChanges } from '../../undo/recent-changes.js';
+
+/** The list by author covers only the end of a long log. */
+const LISTED_BYTES_MAX = 64 * 1024 * 1024;
+const LISTED_MAX = 100;
 
 /** The options of a `history` that lists changes rather than versions. */
 export interface ChangeListOptions {
@@ -23,6 +30,7 @@ interface Line {
   readonly change: 'created' | 'set' | 'deleted' | 'existing';
   readonly path: string;
   readonly caller: string;
+  readonly author: bigint;
   readonly data: Uint8Array | null;
 }
 
@@ -53,15 +61,25 @@ export async function showBackupHistory(
       signal.throwIfAborted();
       if (view.path !== stored && !(options.recursive === true && isBelow(view.path, stored))) return;
       const changed = toAbsolute(path, toRelative(stored, view.path));
-      const { type: change, zxid, caller, data } = view;
-      onLine({ change, path: changed, zxid: toBigint(zxid), timeMs, caller, data: data?.slice() ?? null });
+      const { type: change, zxid, caller, author, data } = view;
+      onLine({ change, path: changed, zxid: toBigint(zxid), timeMs, caller, author, data: data?.slice() ?? null });
     };
+  const log = options.recursive === true ? new LoggedChanges(context, path, LISTED_BYTES_MAX) : undefined;
+  const onChange = forLines((line) => {
+    showEarlier();
+    showChange(context, line, options);
+    counts.changes += 1;
+  });
+  /** The replay keeps changing it, so it ends as the state after the last write. */
+  let last: Parameters<ChangeVisitor['onState']>[0] | undefined;
   const { from, to, warnings } = await reader.replay(options.from, since, {
     onState: (state) => {
+      last = state;
+      log?.restart({ zxid: state.appliedZxid, timeMs: state.lastWriteMs });
       if (state.get(stored).kind === 'error') return;
       for (const { path: relative, data, stat } of znodesOf(state, stored)) {
         const line = { path: toAbsolute(path, relative), zxid: toBigint(stat.mzxid), timeMs: stat.mtimeMs };
-        earlier.set(line.path, { ...line, change: 'existing', caller: '', data: data?.slice() ?? null });
+        earlier.set(line.path, { ...line, change: 'existing', caller: '', author: 0n, data: data?.slice() ?? null });
         if (options.recursive !== true) break;
       }
     },
@@ -69,47 +87,59 @@ export async function showBackupHistory(
       if (line.change === 'deleted' && line.path !== path) earlier.delete(line.path);
       else earlier.set(line.path, line);
     }),
-    onChange: forLines((line) => {
-      showEarlier();
-      showChange(context, line, options);
-      counts.changes += 1;
-    }),
+    onChange: (view, timeMs) => {
+      onChange(view, timeMs);
+      log?.add(view);
+    },
     onGap: (after, through) => {
       showEarlier();
       counts.gaps += 1;
-      const gap = { after: hexZxid(toBigint(after.zxid)), through: hexZxid(toBigint(through.zxid)) };
-      output.answer({ command: 'history', gap }, () =>
-        output.style.warn(
-          `gap: the changes after ${describeMoment(after)}, up to ${describeMoment(through)}, are unknown`,
-        ),
-      );
+      showGap(context, after, through);
     },
   });
   showEarlier();
   showNotes(output, warnings);
   const range = { rememberedAfter: hexZxid(toBigint(from.zxid)), zxid: hexZxid(toBigint(to.zxid)) };
-  output.answer({ command: 'history', path, ...counts, ...range, notes: warnings }, () => {
-    const gaps = counts.gaps === 0 ? '' : ` and ${countOf(counts.gaps, 'gap', 'gaps')}`;
-    const found = `${countOf(counts.changes, 'change', 'changes')}${gaps}`;
-    return output.style.quiet(`${found}; read the log after ${describeMoment(from)}, up to ${describeMoment(to)}`);
-  });
+  const recent = log && last && new RecentChanges({ ...subtreeOf(last, stored), root: path }, log.listing);
+  const list = { limit: LISTED_MAX };
+  const byAuthor = recent && output.json && { lastChanges: lastChangesOf(recent, list) };
+  output.answer({ command: 'history', path, ...counts, ...range, notes: warnings, ...byAuthor }, () =>
+    output.style.quiet(describeRange(counts, from, to)),
+  );
+  if (recent && !output.json) showLastChanges(context, recent, { ...list, isFromLog: true });
+}
+
+function showGap({ output }: Context, after: Moment, through: Moment): void {
+  const gap = { after: hexZxid(toBigint(after.zxid)), through: hexZxid(toBigint(through.zxid)) };
+  output.answer({ command: 'history', gap }, () =>
+    output.style.warn(`gap: the changes after ${describeMoment(after)}, up to ${describeMoment(through)}, are unknown`),
+  );
+}
+
+function describeRange(counts: Record<'changes' | 'gaps', number>, from: Moment, to: Moment): string {
+  const gaps = counts.gaps === 0 ? '' : ` and ${countOf(counts.gaps, 'gap', 'gaps')}`;
+  const found = `${countOf(counts.changes, 'change', 'changes')}${gaps}`;
+  return `${found}; read the log after ${describeMoment(from)}, up to ${describeMoment(to)}`;
 }
 
 /** Prints one change. */
 export function showChange(
   { output }: Context,
-  { change, path, zxid: at, timeMs, caller, data }: Line,
+  { change, path, zxid: at, timeMs, caller, author: id, data }: Line,
   { hideValues }: ChangeListOptions,
 ): void {
   const { style } = output;
   const time = new Date(timeMs).toISOString();
   const value = change === 'deleted' || hideValues === true ? undefined : jsonValue(data);
-  output.verbatim({ command: 'history', path, at: hexZxid(at), time, caller: caller || null, change, ...value }, () =>
-    [
-      style.quiet(`${formatZxid(at)}  ${time}`),
-      showName(caller) || '-',
-      `${change} ${showName(path)}`,
-      ...(value ? [style.value(showValue(data))] : []),
-    ].join('  '),
+  const author = id === 0n ? null : hexZxid(id);
+  output.verbatim(
+    { command: 'history', path, at: hexZxid(at), time, caller: caller || null, author, change, ...value },
+    () =>
+      [
+        style.quiet(`${formatZxid(at)}  ${time}${author === null ? '' : `  client ${author}`}`),
+        showName(caller) || '-',
+        `${change} ${showName(path)}`,
+        ...(value ? [style.value(showValue(data))] : []),
+      ].join('  '),
   );
 }

@@ -40,7 +40,7 @@ export const historyCommand: CommandSpec = defineCommand({
     'write had no name in the policy, or if you lack the right observe. Servers keep the last ' +
     '100,000 changes of the whole tree, up to 64 MiB, in memory only, and the last line shows how ' +
     'far back that reaches. Locks do not displace the latest writes to persistent znodes. ' +
-    '-R, --since and --from list changes instead, oldest first. --from replays the log in a ' +
+    '-R, --since and --from list changes instead, oldest first, each with its client, as `undo --by` takes it. --from replays the log in a ' +
     'directory, and begins with the versions that were current at --since. That needs no server, but about as much memory as one. `get --at` reads one ' +
     'version in full, `set --from-zxid` restores it, and `undo` a whole subtree.',
   examples: [
@@ -92,12 +92,13 @@ async function showVersions(
     return output.style.quiet(`${none}${older}the change history has ${since}`);
   });
   // The znode's own previous version can be much older than those of its descendants.
-  // A lock may already have created the path again, without a value.
-  const [newest, earlier] = versions;
-  const deletedAt = [newest, newest?.data ? undefined : earlier].find((each) => each && !each.stat)?.zxid;
+  // A lock may already have created the path again without a value, or a service with one.
+  const index = versions.findIndex(({ stat }) => stat === undefined);
+  const deletedAt = versions[index]?.zxid;
   if (deletedAt !== undefined && !output.json) {
     const { showUndoOfDeletion } = await import('./recent-history.js');
-    await showUndoOfDeletion(context, path, deletedAt, options.consistency === 'local');
+    const hasValue = index > 1 || !!versions[0]!.data;
+    await showUndoOfDeletion(context, path, deletedAt, { isLocal: options.consistency === 'local', hasValue });
   }
   if (!output.json && versions.length > 0 && versions.every(({ caller }) => caller === undefined))
     output.note(output.style.quiet('callers are shown for recent changes, with a policy and the right observe'));

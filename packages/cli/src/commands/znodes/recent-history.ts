@@ -7,8 +7,12 @@ import { isBelow, parentOf, toAbsolute } from '../../transfer/entry.js';
 import { parseMoment, requireUnambiguous, toBigint } from '../../transfer/moment.js';
 import { readSubtree, requirePath } from '../../transfer/read-source.js';
 import { showNotes } from '../../transfer/report.js';
-import { doubtsAbout, operationAt, partialNote } from '../../undo/doubts.js';
-import { reaches, requireListing, showOperations, USE_BACKUP } from '../../undo/earlier-state.js';
+import type { Activity } from '../../undo/activities.js';
+import { lastChangesOf, showLastChanges } from '../../undo/change-list.js';
+import { isSameValue } from '../../undo/decide.js';
+import { doubtsAbout, partialNote } from '../../undo/doubts.js';
+import { reaches, requireListing, USE_BACKUP } from '../../undo/earlier-state.js';
+import { operationAt } from '../../undo/operations.js';
 import { RecentChanges } from '../../undo/recent-changes.js';
 import { undoLine } from '../../undo/undo-line.js';
 import { type ChangeListOptions, showChange } from './backup-history.js';
@@ -48,30 +52,32 @@ export async function showRecentChanges(
   const notes = [partialNote(listing, rememberedAfter)].filter((note) => note !== undefined);
   showNotes(output, notes);
   const range = { rememberedAfter: hexZxid(rememberedAfter), zxid: hexZxid(present.zxid) };
-  output.answer({ command: 'history', path, changes: shown.length, more, ...range, notes }, () => {
+  const list = { limit, isWanted: ({ writes }: Activity): boolean => isWanted(writes.at(-1)!) };
+  const byAuthor = recursive === true && output.json && { lastChanges: lastChangesOf(recent, list) };
+  output.answer({ command: 'history', path, changes: shown.length, more, ...range, notes, ...byAuthor }, () => {
     const count = `${more ? `the last ${shown.length} of ` : ''}${countOf(changes.length, 'change', 'changes')}`;
     const start = rememberedAfter === 0n ? 'every change' : `every change after zxid ${formatZxid(rememberedAfter)}`;
     return output.style.quiet(`${count}${more ? ': see --limit' : ''}; the change history has ${start}`);
   });
-  if (output.json || recursive !== true) return;
-  const operations = recent.operations().filter(({ writes }) => isWanted(writes.at(-1)!));
-  showOperations(context, recent, operations, limit);
+  if (!output.json && recursive === true) showLastChanges(context, recent, list);
 }
 
 /**
  * Prints the command that takes back the whole operation which deleted `path` at `zxid`.
  *
  * @param isLocal - The command must not wait for a quorum, which the list of changes needs.
+ * @param hasValue - The znode has a value again. Then only a reaction to the deletion gets a hint.
  */
 export async function showUndoOfDeletion(
   context: Context,
   path: string,
   zxid: bigint,
-  isLocal: boolean,
+  { isLocal, hasValue }: { readonly isLocal: boolean; readonly hasValue: boolean },
 ): Promise<void> {
   const { output } = context;
   const { top, atOnce } = await deletedAncestors(context, path, zxid, isLocal);
   const recent = isLocal ? undefined : await readChanges(context, top, zxid);
+  if (hasValue && !(recent && isUnrepaired(recent, path, zxid))) return;
   if (recent?.listing === undefined) {
     const line = undoLine(context, atOnce, zxid - 1n);
     return output.note(`${line} goes back to before this write. Earlier writes of the same deletion are unknown.`);
@@ -79,18 +85,30 @@ export async function showUndoOfDeletion(
   const { listing } = recent;
   if (zxid <= listing.rememberedAfter)
     return output.note(`the deletion has left the change history, so \`undo\` needs another source. ${USE_BACKUP}`);
-  const operations = recent.operations();
-  const operation = operationAt(operations, zxid);
+  const { timeline } = recent;
+  const operation = operationAt(timeline.operations, zxid);
   let root = atOnce;
   for (const { changes } of operation?.writes ?? [])
     for (const each of changes) if (each.type === 'deleted' && isBelow(root, each.path)) root = each.path;
   const at = (operation?.parts.findLast((start) => start <= zxid) ?? zxid) - 1n;
-  const { notes, isIncomplete } = doubtsAbout(listing, operations, at, undefined);
+  const { notes, isIncomplete } = doubtsAbout(listing, timeline, at, undefined);
   const effect = isIncomplete
     ? 'restores a part of the subtree'
     : 'restores the subtree as it was just before the deletion';
   output.note(`${undoLine(context, root, at)} ${effect}`);
   showNotes(output, notes);
+}
+
+/** Whether a znode was created again soon after a deletion, but not all of it is as it was. */
+function isUnrepaired(
+  { timeline: { operations, reactions }, znodes }: RecentChanges,
+  path: string,
+  zxid: bigint,
+): boolean {
+  const writes = operationAt(operations, zxid)?.writes;
+  if (writes === undefined || !reactions.isRecreated(path)) return false;
+  const [deletion, ...later] = znodes.after(path, zxid - 1n);
+  return reactions.hasMissing(writes) || !later.some(({ after }) => isSameValue(after, deletion!.before));
 }
 
 /** Undefined if the subtree cannot be read. A missing hint must not fail the command. */

@@ -24,7 +24,7 @@ export function listChanges(
   const floor = withArchive ? history.archive.floor : history.floor;
   const start = startOf(history, floor, cursor);
   if (start === undefined) return badArguments('The cursor is not the next_cursor of a page.');
-  const page = create(p.ListChangesResponseSchema, { rememberedAfterZxid: zxidToBigint(floor) });
+  const page = create(p.ListChangesResponseSchema, { rememberedAfterZxid: zxidToBigint(floor), reportsAuthors: true });
   if (cursor === '') page.epochEndZxids = history.epochEnds.map(zxidToBigint);
   if (withArchive) {
     page.archivedThroughZxid = zxidToBigint(history.floor);
@@ -78,18 +78,17 @@ function toMessage(view: ChangeView, path: string, showsCaller: boolean): p.Past
     zxid: zxidToBigint(view.zxid),
     timeMs: view.timeMs,
     caller: showsCaller ? view.caller : '',
+    author: view.author,
     dataLength: view.data?.length ?? 0,
   });
   // The response is encoded later, when the history may have reused these bytes.
   if (view.previousData !== null) change.previousData = new Uint8Array(view.previousData);
   const attributes = view.deletedAttributes;
   if (attributes === undefined) return change;
-  const { ttlMs } = attributes;
-  const expired = ttlMs > 0 && view.timeMs - view.stat.mtimeMs >= ttlMs;
   change.deleted = create(p.DeletedZnodeSchema, {
     ...attributes,
-    ttlMs: BigInt(ttlMs),
-    expired,
+    ttlMs: BigInt(attributes.ttlMs),
+    expired: view.isExpiry,
     afterEphemeral: view.isAfterEphemeral,
   });
   return change;

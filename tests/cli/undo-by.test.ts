@@ -1,0 +1,172 @@
+/** `undo` beside services that keep writing. */
+// @module-tag slow
+import { cp } from 'node:fs/promises';
+import { join } from 'node:path';
+import { createClient } from '@zkl/client-sdk';
+import { requests } from '@zkl/zookeeper/testing';
+import { afterAll, expect, test } from 'vitest';
+import { splitWords } from '../../packages/cli/src/input/split-words.js';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
+import { startServer } from '../support/cluster.js';
+import { PATIENCE_MS } from '../support/until.js';
+import { openSession } from '../zookeeper/harness.js';
+import { numbered, siteAt } from './transfer-site.js';
+
+const HISTORY_CHANGES = 1_000;
+const cleanup = new Cleanup();
+afterAll(() => cleanup[Symbol.asyncDispose]());
+const dataFolder = await temporaryDirectory(cleanup);
+const options = { dataFolder, limits: { historyChangesMax: HISTORY_CHANGES }, zookeeper: { enabled: true } };
+const site = await siteAt(cleanup, `127.0.0.1:${(await startServer(cleanup, options)).server.address.port}`);
+const newClient = () => cleanup.use(createClient({ endpoints: [site.endpoint], timeoutMs: PATIENCE_MS }));
+const [script, colleague, service] = [newClient(), newClient(), newClient()];
+
+const printed = (output: string) => splitWords(/`zkl (undo [^`]+)`/.exec(output)![1]!).words.map(({ text }) => text);
+const containing = (text: string): unknown => expect.stringContaining(text);
+const KEYS = { a: 'old', b: 'old', c: 'old', status: '0' };
+
+/** A wrong transaction, a good write by a colleague, and heartbeats. */
+async function mistake(beats = 5) {
+  const root = await site.tree(KEYS);
+  let count = 0;
+  const beat = () => service.set(`${root}/status`, String(++count));
+  const { zxid } = await script.transaction().set(`${root}/a`, 'wrong').delete(`${root}/b`).commit();
+  await colleague.set(`${root}/c`, 'good');
+  await Promise.all(Array.from({ length: beats }, beat));
+  const expectReverted = async () =>
+    expect(await site.dump(root)).toEqual({ '.': null, ...KEYS, c: 'good', status: String(count) });
+  return { root, at: `0x${(zxid - 1n).toString(16)}`, beat, expectReverted };
+}
+
+/** The options in the line of the list that shows the mistake. */
+function listed(output: string): string[] {
+  const [, at, client] = /--at (\S+) .* client (\S+) +1 set, 1 deleted/.exec(output) ?? expect.fail(output);
+  return ['--at', at!, '--by', client!];
+}
+
+test('--by takes back a mistake behind a busy counter, and can be repeated', async () => {
+  const { root, beat, expectReverted } = await mistake(200);
+  const words = listed((await site.run(['undo', root, '--dry-run'])).stderr);
+  expect(listed((await site.run(['history', root, '-R', '--limit', '2'])).stderr)).toEqual(words);
+  for (const command of [
+    ['history', root, '-R'],
+    ['undo', root, '--dry-run'],
+  ])
+    expect((await site.run([...command, '--json'])).lines().at(-1)!['lastChanges']).toContainEqual(
+      expect.objectContaining({ at: words[1], authors: [words[3]], writes: 1, set: 1, deleted: 1 }),
+    );
+  const ask = async () => (await beat(), 'y');
+  expect((await site.run(['undo', root, ...words], { ask, beforeCommit: beat })).code).toBe(0);
+  await expectReverted();
+  expect(await site.run(['undo', root, ...words])).toMatchObject({ code: 0, stdout: containing('up to date') });
+});
+
+test('the command that reverses --by leaves the other clients alone too', async () => {
+  const { root, beat } = await mistake();
+  const { stderr } = await site.run(['undo', root, ...listed((await site.run(['history', root, '-R'])).stderr)]);
+  await beat();
+  expect((await site.run(printed(stderr))).code).toBe(0);
+  expect(await site.dump(root)).toEqual({ '.': null, a: 'wrong', c: 'good', status: '6' });
+});
+
+test.each([1, 5])('a plain `undo` that a heartbeat stops prints the command that works (%i before)', async (beats) => {
+  const { root, at, beat, expectReverted } = await mistake(beats);
+  const stopped = await site.run(['undo', root, '--at', at], { beforeCommit: beat });
+  expect(stopped).toMatchObject({ code: 1, stderr: containing(`other clients have written to 2 znodes (${root}/c`) });
+  expect((await site.run(printed(stopped.stderr), { beforeCommit: beat })).code).toBe(0);
+  await expectReverted();
+});
+
+test('that command also finishes an `undo` that has stopped after its writes', async () => {
+  const root = await site.tree({ ...numbered(5), status: '0' });
+  const before = await site.dump(root);
+  const at = `0x${(await site.client.get('/')).zxid.toString(16)}`;
+  await site.run(['apply', await site.files({ status: '0' }), root, '--prune']);
+  const beat = () => service.set(`${root}/status`, 'alive');
+  const stopped = await site.run(['undo', root, '--at', at], { beforeCommit: beat });
+  expect(stopped.code).toBe(3);
+  expect((await site.run(printed(stopped.stderr), { beforeCommit: beat })).code).toBe(0);
+  expect(await site.dump(root)).toEqual({ ...before, status: 'alive' });
+});
+
+test('no command is printed if the client that has made the mistake keeps writing', async () => {
+  const { root, at } = await mistake();
+  const beforeCommit = () => script.set(`${root}/a`, 'wrong again');
+  const { code, stderr } = await site.run(['undo', root, '--at', at], { beforeCommit });
+  expect([code, stderr]).toEqual([1, containing('Stop the client')]);
+});
+
+test('a znode that another client has written since stays, and is named with exit code 4', async () => {
+  const { root } = await mistake();
+  await colleague.set(`${root}/a`, 'corrected');
+  const words = listed((await site.run(['history', root, '-R'])).stderr);
+  const { code, lines } = await site.run(['undo', root, ...words, '--json']);
+  expect([code, lines().at(-1)]).toMatchObject([4, { complete: false, notRestored: [`${root}/a`] }]);
+  expect(await site.dump(root)).toMatchObject({ a: 'corrected', b: 'old' });
+});
+
+test('a wrong --by is refused, and nothing is changed', async () => {
+  const { root, at } = await mistake();
+  const before = await site.dump(root);
+  for (const [code, text, ...words] of [
+    [2, '--by requires --at', '--by', '0x1'],
+    [2, '--by needs a client', '--at', at, '--by', 'anna'],
+    [2, '--by needs a client', '--at', at, '--by', '0x0'],
+    [1, 'NO_CHANGE', '--at', at, '--by', '0x1'],
+  ] as const)
+    expect(await site.run(['undo', root, ...words])).toMatchObject({ code, stderr: containing(text) });
+  expect(await site.dump(root)).toEqual(before);
+});
+
+test('a copy of a data directory has the same authors, and serves --by while no change is missing', async () => {
+  const { root, expectReverted } = await mistake();
+  const words = listed((await site.run(['history', root, '-R'])).stderr);
+  const copy = async (name: string): Promise<string[]> => {
+    await cp(dataFolder, join(site.directory, name), { recursive: true, filter: (path) => !path.includes('lock') });
+    return ['--from', join(site.directory, name)];
+  };
+  const early = await copy('early');
+  for (const _ of [1, 2]) {
+    const evicting = site.client.transaction();
+    for (let count = 0; count <= HISTORY_CHANGES; count++) evicting.set('/', null);
+    await evicting.commit();
+  }
+  const late = await copy('late');
+  expect(listed((await site.run(['history', root, '-R', ...late])).stderr)).toEqual(words);
+  expect((await site.run(['history', root, '-R', ...late, '--json'])).lines()).toContainEqual(
+    expect.objectContaining({ change: 'deleted', author: words[3] }),
+  );
+  for (const from of [[], early])
+    expect(await site.run(['undo', root, ...words, ...from])).toMatchObject({
+      code: 1,
+      stderr: containing('HISTORY_GONE'),
+    });
+  expect((await site.run(['undo', root, ...words, ...late], { ask: () => Promise.resolve('y') })).code).toBe(0);
+  await expectReverted();
+});
+
+test.each(['undo', 'history'])('`%s` prints the command for a deletion that a service has reacted to', async (name) => {
+  const root = await site.tree(KEYS);
+  const before = await site.dump(root);
+  await script.deleteRecursive(root);
+  await service.put(`${root}/a`, 'default');
+  expect((await site.run(['undo', root, '--dry-run', '--json'])).lines().at(-1)).toMatchObject({ complete: false });
+  const command = name === 'undo' ? [name, root] : [name, `${root}/a`];
+  expect((await site.run(printed((await site.run(command)).stderr))).code).toBe(0);
+  expect(await site.dump(root)).toEqual(before);
+  expect((await site.run(['history', `${root}/a`])).stderr).not.toContain('undo');
+});
+
+test("the same holds for ZooKeeper's clients, which delete znode by znode and create empty parents", async () => {
+  const root = await site.tree({ a: 'old', members: null });
+  const [cleaner, member] = [await openSession(cleanup, site.endpoint), await openSession(cleanup, site.endpoint)];
+  for (const path of [`${root}/a`, `${root}/members`, root]) await cleaner.client.call(requests.delete(path));
+  for (const path of [root, `${root}/members`]) await member.client.call(requests.create(path, ''));
+  const { stderr } = await site.run(['undo', root]);
+  expect(stderr).toContain('the deletion stays: 3 deleted in 3 writes');
+  expect(stderr).not.toContain('restored earlier values');
+  expect(printed((await site.run(['history', root])).stderr)).toEqual(printed(stderr));
+  const by = /client (\S+) +3 deleted/.exec(stderr)![1]!;
+  expect((await site.run([...printed(stderr), '--by', by])).code).toBe(0);
+  expect(await site.dump(root)).toMatchObject({ a: 'old' });
+});
