@@ -172,10 +172,10 @@ test('configuration that resembles a recipe is pruned, unless nothing tells them
   await using session = await client.session();
   await session.create(`${root}/token`, '1', { mode: 'ephemeral' });
   await client.set(root, 'cleared');
-  const result = await resultOf('apply', await site.files({ a: '1', 'api/token': '2' }), root, '--prune');
+  const result = await resultOf('apply', await site.files({ a: '1', 'api/token': '2', new: '3' }), root, '--prune');
   expect(result.kept).toEqual([{ recipe: 'fencing', count: 2, paths: [`${root}/db/token`, `${root}/db`] }]);
   expect(JSON.stringify(result)).not.toContain('overwrites');
-  const rest = { api: null, 'api/token': '2', db: null, 'db/token': '123456', token: '1' };
+  const rest = { api: null, 'api/token': '2', db: null, 'db/token': '123456', new: '3', token: '1' };
   expect(await site.dump(root)).toEqual({ '.': null, a: '1', ...rest });
 });
 
@@ -226,11 +226,30 @@ test('what recipes create and delete after --base, or just before the commit, is
   expect(await site.dump(root)).toMatchObject({ a: '2', 'claims/second': null, 'claims/third': null });
 });
 
+test('an ordinary znode that was deleted after --base is still a conflict', async () => {
+  const root = await site.tree({ a: '1' });
+  await zkl.claim(client, `${root}/old`);
+  const { zxid } = await client.transaction().delete(`${root}/old`).create(`${root}/old`).commit();
+  await client.delete(`${root}/old`);
+  const words = ['apply', await site.files({ a: '2' }), root, '--prune', '--base', String(zxid)];
+  expect((await site.run(words)).stderr).toContain(`CHANGED  ${root}/old was deleted`);
+});
+
+test('a znode that has lost its children is pruned, unless a recipe uses it as a parent', async () => {
+  const root = await site.tree({ emptied: null, redlock: 'a setting' });
+  for (const name of ['emptied', 'redlock'])
+    await client.transaction().create(`${root}/${name}/child`).delete(`${root}/${name}/child`).commit();
+  expect(await resultOf('apply', emptyDirectory, root, '--prune', '--force')).toMatchObject({ deleted: 2, kept: [] });
+});
+
 test('the result counts all znodes of a recipe, and lists the first 1,000', async () => {
   const root = await site.tree({ items: null });
-  const filling = client.transaction();
-  for (let count = 0; count < 1_001; count++) filling.create(`${root}/items/item-`, 'x', { sequential: true });
-  await filling.commit();
+  // More than are examined in one turn of the event loop.
+  for (let batch = 0; batch < 5; batch++) {
+    const filling = client.transaction();
+    for (let count = 0; count < 1_000; count++) filling.create(`${root}/items/item-`, 'x', { sequential: true });
+    await filling.commit();
+  }
   const { kept } = await resultOf('apply', emptyDirectory, root, '--prune');
-  expect(kept).toMatchObject([{ count: 1_001, paths: { length: 1_000 } }]);
+  expect(kept).toMatchObject([{ count: 5_000, paths: { length: 1_000 } }]);
 });

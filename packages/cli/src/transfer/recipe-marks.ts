@@ -45,7 +45,7 @@ export async function markRecipes(context: Context, source: Tree, snapshot: Snap
         for (const { recipe, layout } of RECIPES) {
           layout(path, entry, (marked: string, policy: Policy) => {
             // A `token` that the input has too does not make its parent a fenced value.
-            if (wanted === undefined || policy.kind !== 'latest' || !policy.isOverlay) add(marked || '/', recipe);
+            if (wanted === undefined || policy.kind !== 'latest' || !policy.isOverlay) add(marked, recipe);
           });
         }
       });
