@@ -632,11 +632,46 @@ describe('after the deletion of a subtree', () => {
   const MISTAKES: Record<string, (log: Log) => unknown> = {
     'a creation much later': (log) => [(log.timeMs += 100_000), log.write('+/app', '+/app/a')],
     'a set by a third client': (log) => [log.write('+/app', '+/app/a'), log.as(3n).write('=/app/a')],
+    'the deletion of what a service has created again': (log) => [
+      log.write('+/app', '+/app/a'),
+      log.write('+/app/b', '-/app/a'),
+    ],
+    'a set by the client that has deleted it': (log) => [log.as(1n).write('+/app', '+/app/a'), log.write('=/app/a')],
+    "a third client's creation much later": (log) => [
+      log.write('+/app'),
+      (log.timeMs += 100_000),
+      log.as(3n).write('+/app/new'),
+    ],
     'a set once all is back': (log) => [log.write('+/app', '+/app/a', '+/app/b'), log.write('=/app/a')],
   };
   it.each(Object.keys(MISTAKES))('%s is a change of its own', (name) => {
     const log = deleted();
     MISTAKES[name]!(log);
     expect(log.undo()).toMatchObject({ at: log.zxid - 1n, offered: [], isIncomplete: false });
+  });
+});
+
+describe('a key that is created again', () => {
+  it('names its deletion, although nothing else is missing', () => {
+    const log = new Log();
+    log.as(1n).write('-/app/a');
+    log.as(2n).write('+/app/a');
+    expect(log.undo()).toMatchObject({ offered: [EPOCH], isIncomplete: true });
+  });
+
+  it('together with another names the earlier of their deletions', () => {
+    const log = new Log();
+    log.as(1n).each(['-/app/a/x', '-/app/b/y'], 10_000);
+    log.as(2n).write('+/app/b/y', '+/app/a/x');
+    expect(log.undo()).toMatchObject({ offered: [EPOCH], isIncomplete: true });
+  });
+
+  it('names only its own deletion among those of a cleanup job', () => {
+    const log = new Log().as(1n);
+    log.each(many(100, '-/app/s/'), 1_000);
+    const at = log.each(['-/app/s/mine', '-/app/s/last']);
+    log.as(2n).write('+/app/s/mine');
+    const notes = expect.stringContaining('stays: 1 deleted (/app/s/mine)') as unknown;
+    expect(log.undo()).toMatchObject({ offered: [at], isIncomplete: true, notes });
   });
 });

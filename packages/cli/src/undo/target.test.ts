@@ -670,6 +670,43 @@ describe('with --by', () => {
       { '/a': 'c', '/a/b': '1' },
     ],
     [
+      'but not one that another client has deleted',
+      (s) =>
+        s.put('/a', 'c', { container: true }).put('/a/b', '1').at().as(WRONG).remove('/a/b').as(OTHER).remove('/a'),
+      {},
+      ['/a/b'],
+    ],
+    [
+      'a deletion without an author counts as that of another client',
+      (s) => start(s).put('/a', '2').as(SERVERS).remove('/a'),
+      { '/b': '1' },
+      ['/a'],
+    ],
+    [
+      'a znode that another client had deleted before the mistake is deleted again',
+      (s) => start(s).as(OTHER).remove('/a').as(WRONG).put('/a', '2'),
+      { '/b': '1' },
+    ],
+    [
+      'a new znode that another client has written stays, even if it is empty',
+      (s) => s.at().as(WRONG).put('/c', '2').put('/d', '').as(OTHER).put('/c', '3').put('/d', ''),
+      { '/c': '3' },
+      ['/c', '/d'],
+    ],
+    [
+      'a value is named if another client has created its znode again without one, and the reverse',
+      (s) =>
+        s.put('/a', '1').put('/b', '').at().as(WRONG).remove('/a').remove('/b').as(OTHER).put('/a', '').put('/b', '3'),
+      { '/b': '3' },
+      ['/a', '/b'],
+    ],
+    [
+      'a TTL znode that the user has named keeps the value of another client',
+      (s) => s.put('', '1', TTL).at().as(WRONG).put('', '2').as(OTHER).put('', '3'),
+      { '': '3' },
+      [''],
+    ],
+    [
       'a fenced value returns as its holder last wrote it',
       (s) => s.fenced('/v', '1', T1).at().as(OTHER).fenced('/v', '2', T2).as(WRONG).remove('/v'),
       { '/v': '2', '/v/token': T2 },

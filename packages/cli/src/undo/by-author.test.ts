@@ -1,0 +1,34 @@
+import type { ChangeListing, PastChange } from '@zkl/client-sdk/internal';
+import { expect, it } from 'vitest';
+import { parseAuthors, requireAuthors, requireWrites } from './by-author.js';
+
+const LISTING: ChangeListing = {
+  changes: [6n, 7n].map((zxid) => ({ zxid, author: zxid * 10n }) as PastChange),
+  rememberedAfter: 5n,
+  sinceMs: 0,
+  archivedThrough: 0n,
+  partialThrough: 0n,
+  epochEnds: [],
+  hasAuthors: true,
+};
+const withCode = (code: string): Error => expect.objectContaining({ code }) as Error;
+
+it('--by takes one author or several, in either case', () => {
+  expect([...parseAuthors('0xA,0xffffffffffffffff')]).toEqual([10n, 2n ** 64n - 1n]);
+});
+
+it.each(['', 'anna', '12', '0x0', '0x1,', `0x${'1'.repeat(17)}`])('--by refuses "%s"', (text) => {
+  expect(() => parseAuthors(text)).toThrow('--by needs a client');
+});
+
+it('--by needs the author of every change since --at', () => {
+  expect(requireAuthors(LISTING, 5n)).toBe(LISTING);
+  expect(() => requireAuthors(LISTING, 4n)).toThrow(withCode('HISTORY_GONE'));
+  for (const listing of [undefined, { ...LISTING, hasAuthors: false }])
+    expect(() => requireAuthors(listing, 5n)).toThrow(withCode('UNIMPLEMENTED'));
+});
+
+it('each author must have written since --at', () => {
+  expect(() => requireWrites(LISTING, 5n, new Set([60n, 70n]))).not.toThrow();
+  expect(() => requireWrites(LISTING, 6n, new Set([60n, 70n]))).toThrow(withCode('NO_CHANGE'));
+});
