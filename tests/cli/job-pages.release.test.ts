@@ -40,7 +40,7 @@ test('the README and then the quick start do what they say, in separate terminal
   const first = project.start('bash terminal.sh');
   await first.printed('the leader says hello');
   const second = project.start('bash terminal.sh');
-  await second.printed('migrating');
+  await second.printed('reporting');
   expect(second.output()).not.toContain('the leader says');
   first.kill('SIGINT');
   await second.printed('the leader says hello');

@@ -23,9 +23,16 @@ const JOB_PAGES = [
 ];
 /** The part of the package `pg` that an example uses. */
 const PG = `declare module 'pg' {
-  class Pool {
-    constructor(options: { query_timeout: number });
+  interface PoolClient {
     on(event: 'error', listener: (error: Error) => void): this;
+    query: Pool['query'];
+    release(destroy?: boolean): void;
+  }
+  class Pool {
+    constructor(options: { query_timeout?: number; idle_in_transaction_session_timeout?: number });
+    on(event: 'error', listener: (error: Error) => void): this;
+    on(event: 'connect', listener: (connection: PoolClient) => void): this;
+    connect(): Promise<PoolClient>;
     query(text: string, values?: unknown[]): Promise<{ rowCount: number | null; rows: any[] }>;
   }
 }`;
@@ -46,7 +53,9 @@ async function findExamples(): Promise<ReadonlyMap<string, string>> {
     const text = (await readFile(path, 'utf8')).replace("'@zkl/client-sdk/server'", "'@zkl/server'");
     for (const [, prefix = '', code = ''] of text.matchAll(/^( *\* )?```[jt]s\n([\s\S]*?)^\1```/gm)) {
       const lines = code.split('\n').map((line) => line.slice(Math.min(prefix.length, line.length)));
-      examples.set(join(source, `example-${examples.size}.ts`), [`// ${path}`, ...lines, 'export {};'].join('\n'));
+      // Other examples import this one.
+      const name = lines[0] === '// db.ts' ? 'db.ts' : `example-${examples.size}.ts`;
+      examples.set(join(source, name), [`// ${path}`, ...lines, 'export {};'].join('\n'));
     }
   }
   return examples;

@@ -6,9 +6,10 @@ import { join } from 'node:path';
 import { temporaryDirectory, type Cleanup } from './cleanup.js';
 import { until } from './until.js';
 
-const VERSIONS = '/usr/lib/postgresql';
-export const postgresBin = (existsSync(VERSIONS) ? readdirSync(VERSIONS) : [])
-  .map((version) => join(VERSIONS, version, 'bin'))
+/** Where Debian installs PostgreSQL, and where `.ci/install-programs` unpacks it. */
+const ROOTS = ['/usr/lib/postgresql', '/opt/zkl-test-applications/usr/lib/postgresql'];
+export const postgresBin = ROOTS.filter((root) => existsSync(root))
+  .flatMap((root) => readdirSync(root).map((version) => join(root, version, 'bin')))
   .find((directory) => existsSync(join(directory, 'initdb')));
 
 /** The part of a `Pool` of `pg` that tests use. */

@@ -15,7 +15,7 @@ const client = createClient({ logger: app.log }); // reads ZKL_ENDPOINTS
 // Without a listener, the loss of an idle connection would end the process.
 pool.on('error', (error) => app.log.warn(error.message));
 
-await createTables(client);
+await createTables();
 const flags = await followFlags(client);
 addRoutes(app, client, flags);
 

@@ -1,16 +1,19 @@
-import { withLock, type Client } from '@zkl/client-sdk';
 import { pool } from './database.js';
 
-/** It takes a lock, because concurrent CREATE TABLE IF NOT EXISTS can fail. */
-export function createTables(client: Client): Promise<void> {
-  return withLock(client, '/accounts/migration', async () => {
-    await pool.query(`
+/**
+ * Concurrent CREATE TABLE IF NOT EXISTS can fail, so this needs a lock. It is
+ * in Postgres, because a change of the schema cannot check a fencing token.
+ * All of it is one statement, so a frozen instance cannot keep the lock.
+ */
+export async function createTables(): Promise<void> {
+  await pool.query(`
+    DO $$ BEGIN
+      PERFORM pg_advisory_xact_lock(1);
       CREATE TABLE IF NOT EXISTS accounts (
         id text PRIMARY KEY,
         balance bigint NOT NULL DEFAULT 0,
         token bigint NOT NULL DEFAULT 0
-      )`);
-    await pool.query(`
+      );
       CREATE TABLE IF NOT EXISTS entries (
         account text REFERENCES accounts,
         key text,
@@ -18,6 +21,6 @@ export function createTables(client: Client): Promise<void> {
         accepted boolean NOT NULL,
         balance bigint NOT NULL,
         PRIMARY KEY (account, key)
-      )`);
-  });
+      );
+    END $$`);
 }

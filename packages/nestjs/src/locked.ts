@@ -31,7 +31,9 @@ const calls = Symbol('the locked calls of @zkl/nestjs');
  *   @Locked((id: string) => `invoice-${id}`, { timeoutMs: 10_000 })
  *   async pay(id: string): Promise<void> {
  *     const { signal } = currentLock()!;
- *     const response = await fetch(`https://example.org/pay/${id}`, { method: 'POST', signal });
+ *     // No lock can prevent a second call, so the key must prevent a second payment.
+ *     const request = { method: 'POST', headers: { 'idempotency-key': `pay-${id}` }, signal };
+ *     const response = await fetch(`https://example.org/pay/${id}`, request);
  *     if (!response.ok) throw new Error(`HTTP ${response.status}`);
  *   }
  * }

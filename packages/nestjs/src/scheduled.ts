@@ -41,8 +41,10 @@ export type JobDefinition = ScheduledOptions & Pick<ScheduleOptions, 'cron'>;
  * @Injectable()
  * class Invoices {
  *   @Scheduled('0 3 * * *', { name: 'invoices', timeZone: 'Europe/Berlin' })
- *   async send({ signal }: ScheduledRun): Promise<void> {
- *     const response = await fetch('https://example.org/invoices', { method: 'POST', signal });
+ *   async send({ scheduledAt, signal }: ScheduledRun): Promise<void> {
+ *     const headers = { 'idempotency-key': `invoices-${scheduledAt.toISOString()}` };
+ *     const request = { method: 'POST', headers, signal };
+ *     const response = await fetch('https://example.org/invoices', request);
  *     if (!response.ok) throw new Error(`HTTP ${response.status}`);
  *   }
  * }

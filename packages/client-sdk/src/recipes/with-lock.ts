@@ -83,8 +83,10 @@ export function withLock<T>(
  * import { createClient, withLock } from '@zkl/client-sdk';
  *
  * await using client = createClient('zkl://127.0.0.1:7001');
- * async function run({ signal }: { signal: AbortSignal }) {
- *   const response = await fetch('https://example.org/report', { method: 'POST', signal });
+ * async function run({ signal, token }: { signal: AbortSignal; token: bigint }) {
+ *   // The receiver refuses a token that is lower than one it has seen.
+ *   const request = { method: 'POST', headers: { token: String(token) }, signal };
+ *   const response = await fetch('https://example.org/report', request);
  *   if (!response.ok) throw new Error(`HTTP ${response.status}`);
  * }
  * await withLock(client, '/locks/report', run, { timeoutMs: 30_000 });
