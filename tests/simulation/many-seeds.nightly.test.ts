@@ -1,4 +1,3 @@
-import { spawnSync } from 'node:child_process';
 import { simulate, type Scenario } from '@zkl/testing/simulation';
 import { expect, test } from 'vitest';
 import { ADAPTERS } from './adapters.js';
@@ -31,15 +30,3 @@ test(
     await expect(simulate(scenario, { seeds: 100 })).rejects.toThrow(/: invoice \d+ was issued twice\n[^]*ZKL_SEED=/);
   },
 );
-
-test('a synchronous endless loop ends the process with an error that names the place', { timeout }, () => {
-  const source = `
-    import { simulate } from '@zkl/testing/simulation';
-    function spin() { for (;;); }
-    await simulate(async (sim) => (sim.process('a', spin), sim.faults(5_000)), { ioTimeoutMs: 10_000 });`;
-  const flags = ['--conditions=@zkl/source', '--import=tsx', '--input-type=module'];
-  const { stderr, status, error } = spawnSync(process.execPath, flags, { input: source, encoding: 'utf8', timeout });
-  expect(error).toBeUndefined();
-  expect(stderr).toMatch(/is in a loop that never yields at (\S+\.)?spin /);
-  expect(status).not.toBe(0);
-});

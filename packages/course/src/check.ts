@@ -1,11 +1,12 @@
 /** Bundles the graders with zkl's sources and students' code, and runs them. */
 import { createRequire, SourceMap, type SourceMapPayload } from 'node:module';
-import { compileFunction, createContext, Script } from 'node:vm';
+import { compileFunction } from 'node:vm';
 import { bundle } from '../../../tools/lab/bundle.js';
 import type * as Graders from './graders/all.js';
-import type { Objection, Trial } from './graders/trial.js';
+import type { Objection } from './graders/trial.js';
 import { BadSolution, placeOf, pointAt, type Solution } from './solution.js';
 import { buildWith } from './splice.js';
+import { withTimeout } from './with-timeout.js';
 
 export interface Verdict {
   readonly claim: string;
@@ -89,17 +90,4 @@ export class GraderBundle {
     }
     return undefined;
   }
-}
-
-function withTimeout(timeoutMs: number): (trial: Trial) => Objection | undefined {
-  const script = new Script('trial()');
-  const context = createContext();
-  return (trial) => {
-    try {
-      return script.runInContext(Object.assign(context, { trial }), { timeout: timeoutMs }) as ReturnType<Trial>;
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException | undefined)?.code !== 'ERR_SCRIPT_EXECUTION_TIMEOUT') throw error;
-      return { message: `One run did not finish within ${timeoutMs / 1_000} s. Look for an endless loop.`, error };
-    }
-  };
 }

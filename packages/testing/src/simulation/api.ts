@@ -38,8 +38,9 @@ export interface SimulateOptions extends Pick<TestClusterOptions, 'servers' | 's
   /** After a failure, leaves out every fault that it does not need. Default: true. */
   readonly minimise?: boolean | undefined;
   /**
-   * The real time that one remote call, `outside`, file read or synchronous loop may take, in
-   * milliseconds. Default: 30,000.
+   * The real time that one remote call, `outside` or file read may take, and the CPU time of a
+   * synchronous loop, in milliseconds. Time in which the test is suspended does not count.
+   * Default: 30,000.
    */
   readonly ioTimeoutMs?: number | undefined;
   /** Receives the lines of each seed's trace. Use it to see what a passing run did. */

@@ -42,6 +42,8 @@ interface Wait {
 
 /** Events per iteration of the real event loop. Node.js drains all microtasks after each. */
 const BATCH = 64;
+/** If a poll for real I/O takes longer, this process was not running, which is not the I/O's fault. */
+const POLL_MS_MAX = 100;
 /**
  * Shortly before a new hour, day, week, month and year, so that most schedules fire. It is in the
  * past, or a real timer that a remote call has left behind might wait years for its deadline.
@@ -133,16 +135,18 @@ export class Scheduler {
         (error: unknown) => this.fail(error),
       ),
     );
-    for (let sinceMs = performance.now(); ;) {
+    for (let waitedMs = 0, polledAtMs = performance.now(); ;) {
       expectProgress(ioTimeoutMs);
       const before = this.#event;
       for (let count = 0; count < BATCH; count++) setImmediate(this.#step);
       await new Promise((resolve) => setImmediate(resolve));
-      if (this.#event !== before) sinceMs = performance.now();
+      const nowMs = performance.now();
+      waitedMs = this.#event === before ? waitedMs + Math.min(nowMs - polledAtMs, POLL_MS_MAX) : 0;
+      polledAtMs = nowMs;
       const wait = this.#pendingWait();
       if (wait === undefined && this.#isOver) return;
       if (wait === undefined) continue;
-      if (performance.now() - sinceMs > ioTimeoutMs) {
+      if (waitedMs > ioTimeoutMs) {
         const advice = 'Nothing else runs meanwhile, so it must not wait for a process, a lock or a client';
         const message = `${wait.what} did not finish within ioTimeoutMs ${placeOf(wait.site)}. ${advice}`;
         return this.fail(new TestClusterError('DEADLINE_EXCEEDED', message));
