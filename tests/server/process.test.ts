@@ -3,11 +3,12 @@ import { createHash } from 'node:crypto';
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { connect as connectTcp } from 'node:net';
 import { join } from 'node:path';
+import { createClient } from '@zkl/client-sdk';
 import { describe, expect, it } from 'vitest';
 import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import { startServer } from '../support/cluster.js';
 import { endOf, NODE_ARGS, ServerProcess, zklServer } from '../support/server-process.js';
-import { until } from '../support/until.js';
+import { PATIENCE_MS, until } from '../support/until.js';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
@@ -59,6 +60,26 @@ describe('zkl-server run', () => {
       expect(await (await third.client()).read({})).toMatchObject({ version: 2, value: bytes('2') });
     },
   );
+
+  it('a new zkl-server greets on a terminal with three lines, and shows warnings', { tags: 'linux' }, async () => {
+    await using cleanup = new Cleanup();
+    const folder = await temporaryDirectory(cleanup);
+    const command = `echo $$; exec '${process.execPath}' '${NODE_ARGS[0]}' --port 0 --data-dir '${folder}'`;
+    const variables = { ZKL_TYPO: '1', NO_COLOR: '1', SHELL: '/bin/sh' };
+    const terminal = new ServerProcess(cleanup, ['script', '-qefc', command, '/dev/null'], variables);
+    const endpoints = await until('the greeting', () => /ZKL_ENDPOINTS=(\S+)\r\n/.exec(terminal.stdout)?.[1]);
+    await using client = createClient({ endpoints: [endpoints], timeoutMs: PATIENCE_MS });
+    // A new server accepts znodes once it has raised its feature level, which it would log.
+    await client.create('/greeted', '');
+    process.kill(parseInt(terminal.stdout), 'SIGINT');
+    expect((await endOf(terminal)).stdout.split('\r\n').slice(1, 6)).toEqual([
+      expect.stringMatching(/ warn +unknown_variable ZKL_TYPO /),
+      expect.stringContaining(` is listening on ${endpoints}, with new data in ${folder}`),
+      `Web console: http://${endpoints}/console/`,
+      `Now serving. To connect, set ZKL_ENDPOINTS=${endpoints}`,
+      expect.stringContaining(' info  signal '),
+    ]);
+  });
 
   it('zkl-server exits immediately on a second signal', { tags: 'signals' }, async () => {
     await using cleanup = new Cleanup();

@@ -1,5 +1,6 @@
 import pino from 'pino';
 import { escapeControls } from './escape-controls.js';
+import { Greeting } from './greeting.js';
 import { LogOutput } from './log-output.js';
 import { prettyStream } from './pretty-stream.js';
 
@@ -52,7 +53,8 @@ export interface ProcessLogger {
 
 /**
  * Creates a logger that writes to standard output, either as JSON or as human-readable lines
- * (`pretty`). `auto` selects `pretty` on a terminal.
+ * (`pretty`). `auto` selects `pretty` on a terminal, where at the level `info` a short greeting
+ * replaces the routine lines of a single server's start.
  */
 export function createProcessLogger(options: { level: LogLevel; format: LogFormat }): ProcessLogger {
   const pretty = options.format === 'pretty' || (options.format === 'auto' && process.stdout.isTTY);
@@ -66,9 +68,16 @@ export function createProcessLogger(options: { level: LogLevel; format: LogForma
     hooks: { streamWrite: (line) => `${escapeControls(line.trimEnd())}\n` },
   };
   const destination = LogOutput.shared;
+  const greeting = options.format === 'auto' && options.level === 'info' ? new Greeting() : undefined;
   const logger = pino(
     settings,
-    pretty ? prettyStream((line) => destination.write(line), process.stdout.isTTY) : destination,
+    pretty
+      ? prettyStream(
+          (line) => destination.write(line),
+          process.stdout.isTTY,
+          (line) => greeting?.replace(line),
+        )
+      : destination,
   );
   return { logger, flush: () => destination.flush() };
 }

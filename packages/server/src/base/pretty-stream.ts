@@ -2,7 +2,7 @@ import pino from 'pino';
 import { escapeControls } from './escape-controls.js';
 
 /** The shape of the lines that the process logger writes. */
-interface LogLine {
+export interface LogLine {
   readonly level: number;
   readonly time: string;
   readonly event?: string;
@@ -16,10 +16,21 @@ const COLOURS: Readonly<Record<string, string>> = { fatal: '35', error: '31', wa
 /**
  * A pino destination that turns JSON lines into human-readable ones, such as `12:00:00.000 info
  * listening 127.0.0.1:7001 serverId=1`. Uses colours on a terminal unless NO_COLOR is set.
+ *
+ * @param replace - Returns the text to write instead of a line, or undefined to keep the line.
  */
-export function prettyStream(write: (line: string) => void, terminal: boolean): { write(line: string): void } {
+export function prettyStream(
+  write: (line: string) => void,
+  terminal: boolean,
+  replace?: (line: LogLine) => string | undefined,
+): { write(line: string): void } {
   const colours = terminal && process.env['NO_COLOR'] === undefined;
-  return { write: (line) => write(prettyLine(line, colours)) };
+  return {
+    write(line) {
+      const output = replace?.(JSON.parse(line) as LogLine) ?? prettyLine(line, colours);
+      if (output !== '') write(output);
+    },
+  };
 }
 
 /**
