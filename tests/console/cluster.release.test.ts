@@ -18,6 +18,13 @@ describe.skipIf(!hasChromium)('the cluster page', () => {
     const page = await open(cluster.url(own));
     await page.getByRole('heading', { name: `All 3 servers are up. Server ${first} is the leader.` }).waitFor();
     await page.getByText('3 replicas agree at zxid').waitFor();
+    await page.getByRole('heading', { name: 'Writes per second in the last minute' }).waitFor();
+    for (const width of [1920, 1280, 1366, 1440]) {
+      await page.setViewportSize({ width, height: 768 });
+      await screenshot(page, `cluster-${width}`);
+      const hiddenPixels = `(({ scrollWidth, clientWidth }) => scrollWidth - clientWidth)(document.querySelector('.members'))`;
+      expect(await page.evaluate(hiddenPixels), `at ${width} px`).toBe(0);
+    }
 
     await cluster.kill([first]);
     await page.getByText(`Server ${first} is unreachable. If one more voter fails, all writes stop.`).waitFor();
