@@ -79,7 +79,10 @@ describe('restarting a server of a local cluster', () => {
     await expect.poll(async () => (await cluster.status()).some(({ status }) => status?.serving)).toBe(false);
     const { stdout } = await zkl(['cluster', 'restart', '--folder', folder.path]);
     expect(stdout).not.toContain('waits for a majority');
-    expect(stdout.match(/caught up/g)).toHaveLength(2);
+    expect(stdout.match(/server \d has caught up/g)).toEqual(['server 1 has caught up', 'server 2 has caught up']);
+    const times = [...stdout.matchAll(/^ *(\d+) ms /gm)].map(([, ms]) => Number(ms));
+    expect(times).toHaveLength(4);
+    expect(times).toEqual(times.toSorted((a, b) => a - b));
   });
 
   test('`cluster restart` reports an empty log for a server that lost its disk', async () => {

@@ -13,6 +13,8 @@ const ELECTION_MS = 15_000;
 export interface CatchUp {
   readonly id: number;
   readonly pid: number;
+  /** When its process was started, by `performance.now()`. */
+  readonly startedAtMs: number;
   /** The last zxid in its log at startup: 0 for an empty log, undefined if it was not reported. */
   readonly ownLogEnd: bigint | undefined;
   /**
@@ -76,6 +78,7 @@ export async function restartAndCatchUp(
   return {
     id,
     pid: cluster.member(id).pid ?? 0,
+    startedAtMs: start,
     ownLogEnd: ownLogEndOf(lines) ?? seenLogEnd(first.status),
     target,
     hasMajority,

@@ -105,7 +105,11 @@ async function restartAll(context: Context, cluster: ProcessCluster): Promise<vo
   const down = (await cluster.status()).filter(({ process }) => process !== 'running').map(({ id }) => id);
   if (down.length === 0)
     output.answer({ command: 'cluster restart', restarted: [] }, () => 'all servers are already running');
-  for (const id of down) showCatchUp(context, await restartAndCatchUp(cluster, id, { signal }));
+  let originMs: number | undefined;
+  for (const id of down) {
+    const caughtUp = await restartAndCatchUp(cluster, id, { signal });
+    showCatchUp(context, caughtUp, (originMs ??= caughtUp.startedAtMs));
+  }
   await cluster.serving(down, { signal });
 }
 
@@ -142,7 +146,8 @@ export function describeEvent(event: FailoverEvent, style: Style): string {
   }
 }
 
-function showCatchUp({ output }: Context, caughtUp: CatchUp): void {
+/** @param originMs - The time 0 of the timeline. In JSON, each server's times count from its start. */
+function showCatchUp({ output }: Context, caughtUp: CatchUp, originMs: number = caughtUp.startedAtMs): void {
   const { id, pid, ownLogEnd, target, hasMajority, answeredMs, caughtUpMs, status, bySnapshot } = caughtUp;
   const object = {
     ...{ command: 'cluster restart', server: id, pid, role: status.role, serving: status.serving, epoch: status.epoch },
@@ -159,7 +164,8 @@ function showCatchUp({ output }: Context, caughtUp: CatchUp): void {
   };
   output.answer(object, () => {
     const { style } = output;
-    const at = (ms: number): string => style.quiet(`${ms.toFixed(0).padStart(6)} ms`);
+    const offsetMs = caughtUp.startedAtMs - originMs;
+    const at = (ms: number): string => style.quiet(`${(offsetMs + ms).toFixed(0).padStart(6)} ms`);
     const lines = [`${at(answeredMs)}  server ${id} is up again (pid ${pid})`];
     const missed = describeCatchUp(caughtUp);
     if (missed !== undefined) lines.push(`${' '.repeat(9)}  ${missed}`);
@@ -169,7 +175,7 @@ function showCatchUp({ output }: Context, caughtUp: CatchUp): void {
     if (!status.serving) lines.push(`${' '.repeat(9)}  ${why}`);
     else
       lines.push(
-        `${at(caughtUpMs)}  ${style.good('caught up')}: it has applied ${formatZxid(status.appliedZxid)}, and is ${status.role} in epoch ${status.epoch}`,
+        `${at(caughtUpMs)}  server ${id} has ${style.good('caught up')}: it has applied ${formatZxid(status.appliedZxid)}, and is ${status.role} in epoch ${status.epoch}`,
       );
     return lines.join('\n');
   });
