@@ -42,7 +42,7 @@ interface Wait {
 
 /** Events per iteration of the real event loop. Node.js drains all microtasks after each. */
 const BATCH = 64;
-/** If a poll for real I/O takes longer, this process was not running, which is not the I/O's fault. */
+/** A longer poll for real I/O means that this process was not running, so the rest is ignored. */
 const POLL_MS_MAX = 100;
 /**
  * Shortly before a new hour, day, week, month and year, so that most schedules fire. It is in the

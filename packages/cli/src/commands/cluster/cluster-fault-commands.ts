@@ -146,7 +146,7 @@ export function describeEvent(event: FailoverEvent, style: Style): string {
   }
 }
 
-/** @param originMs - The time 0 of the timeline. In JSON, each server's times count from its start. */
+/** @param originMs - The timeline's zero. In JSON, a server's times count from its own start. */
 function showCatchUp({ output }: Context, caughtUp: CatchUp, originMs: number = caughtUp.startedAtMs): void {
   const { id, pid, ownLogEnd, target, hasMajority, answeredMs, caughtUpMs, status, bySnapshot } = caughtUp;
   const object = {
