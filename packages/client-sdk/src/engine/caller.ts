@@ -24,16 +24,15 @@ const asides = new WeakMap<
   { readonly caller: Caller; readonly users: Set<{ onUnconfirmed(): void }> }
 >();
 
-/** Sends the writes and reads of a client, or of one of its sessions, to the cluster. */
+/** Sends the writes and reads of a client, or of one of its sessions, through one pipeline. */
 export class Caller {
   readonly clusterAccess: ClusterAccess;
   readonly handover: Handover;
+  readonly pipeline: OperationPipeline;
   readonly #session: PipelineSession | undefined;
   readonly #traffic: Traffic;
   readonly #isBackground: boolean;
-  #pipeline: OperationPipeline;
   #watchPipeline: OperationPipeline | undefined;
-  #ended: ZklError | undefined;
   #isClosed = false;
 
   /** @param isBackground - The owner decides whether the process stays alive, not the calls. */
@@ -48,19 +47,16 @@ export class Caller {
     this.#traffic = traffic;
     this.#session = session;
     this.handover = new Handover(this, session?.timeoutMs ?? clusterAccess.options.sessionTimeoutMs);
-    this.#pipeline = this.#openPipeline();
-  }
-
-  get pipeline(): OperationPipeline {
-    return this.#pipeline;
+    this.pipeline = this.#openPipeline();
   }
 
   /**
    * The pipeline for watches. It is the pipeline of the calls if that has a bidirectional stream,
-   * and a separate one if calls are sent as individual requests.
+   * and a separate one if calls are sent as individual requests. After the end, the pipeline of the
+   * calls refuses the watch.
    */
   get watchPipeline(): OperationPipeline {
-    if (!this.clusterAccess.byRequests) return this.#pipeline;
+    if (!this.clusterAccess.byRequests || this.pipeline.hasEnded) return this.pipeline;
     return (this.#watchPipeline ??= this.#openPipeline(true));
   }
 
@@ -76,7 +72,7 @@ export class Caller {
 
   /** Whether a call, a watch or a session needs a stream. */
   get isInUse(): boolean {
-    return this.#pipeline.isWanted() || this.#watchPipeline?.isWanted() === true;
+    return this.pipeline.isWanted() || this.#watchPipeline?.isWanted() === true;
   }
 
   get hasSession(): boolean {
@@ -85,7 +81,7 @@ export class Caller {
 
   /** See {@link OperationPipeline.stalledBy}. */
   stalledBy(lateMs: number): ZklError | undefined {
-    const problem = this.#pipeline.stalledBy(lateMs) ?? this.#watchPipeline?.stalledBy(lateMs);
+    const problem = this.pipeline.stalledBy(lateMs) ?? this.#watchPipeline?.stalledBy(lateMs);
     return problem && problemError(problem);
   }
 
@@ -108,10 +104,9 @@ export class Caller {
    *   finish without an error.
    */
   end(error: ZklError | undefined, isClosed: boolean): void {
-    this.#ended = error;
     this.#isClosed = isClosed;
     this.handover.end();
-    for (const pipeline of [this.#pipeline, this.#watchPipeline]) {
+    for (const pipeline of [this.pipeline, this.#watchPipeline]) {
       if (error === undefined) pipeline?.end();
       else pipeline?.end((operation) => endedError(operation, error));
     }
@@ -120,20 +115,14 @@ export class Caller {
   /** Finishes the loops over the watches, as closing does. Calls continue. */
   endWatches(): void {
     this.#isClosed = true;
-    this.#pipeline.endWatches();
+    this.pipeline.endWatches();
     this.#watchPipeline?.endWatches();
   }
 
   /** See {@link OperationPipeline.onUuidChange}. */
   onUuidChange(kind: HistoryChange['kind']): void {
-    this.#pipeline.onUuidChange(kind);
+    this.pipeline.onUuidChange(kind);
     this.#watchPipeline?.onUuidChange(kind);
-  }
-
-  /** Falls back to individual requests, because bidirectional streams do not reach the server. */
-  turnToRequests(): void {
-    this.#pipeline = this.#openPipeline();
-    if (this.hasSession) this.#pipeline.want();
   }
 
   /**
@@ -148,9 +137,7 @@ export class Caller {
     options: CallOptions,
   ): Promise<T> {
     this.handover.due.beforeCall(options);
-    return this.#call((pipeline, repeat) =>
-      pipeline.call<T>({ kind: 'write', command }, path, bytes, toResult, options, repeat),
-    );
+    return this.pipeline.call<T>({ kind: 'write', command }, path, bytes, toResult, options);
   }
 
   read<T>(
@@ -163,9 +150,7 @@ export class Caller {
     checkConsistency(options);
     const linearizable = options.consistency !== 'local';
     this.handover.due.beforeCall(options);
-    return this.#call((pipeline, repeat) =>
-      pipeline.call<T>({ kind: 'read', query, linearizable, atLeast }, path, 0, toResult, options, repeat),
-    );
+    return this.pipeline.call<T>({ kind: 'read', query, linearizable, atLeast }, path, 0, toResult, options);
   }
 
   /**
@@ -216,19 +201,5 @@ export class Caller {
       this.#traffic,
     );
     return new OperationPipeline({ ...dependencies, isBackground: this.#isBackground });
-  }
-
-  /**
-   * Repeats a call as an individual request if streams turn out to be unsupported. That is safe
-   * because no stream has been open yet, so the call was never sent.
-   */
-  #call<T>(call: (pipeline: OperationPipeline, repeat?: () => Promise<T>) => Promise<T>): Promise<T> {
-    if (this.#ended !== undefined) return Promise.reject(this.#ended);
-    const pipeline = this.#pipeline;
-    if (pipeline.isOpen || this.clusterAccess.byRequests) return call(pipeline);
-    return call(pipeline, () => {
-      if (this.#pipeline === pipeline) this.turnToRequests();
-      return call(this.#pipeline);
-    });
   }
 }

@@ -43,10 +43,7 @@ export class ClusterAccess {
   #pinned: number | undefined;
   readonly seen = new SeenZxid();
   readonly activity = new ClientActivity();
-  /**
-   * Whether calls are sent as individual requests, because bidirectional streams are disabled or do
-   * not reach the servers.
-   */
+  /** Whether new pipelines and watches use requests, because streams are disabled or refused. */
   byRequests: boolean;
   #closed = false;
 
@@ -84,10 +81,10 @@ export class ClusterAccess {
     if (session !== undefined) this.router.preference.preferAlways();
     return {
       streaming: this.streaming,
-      byRequests: this.byRequests,
+      beginsWithRequests: this.byRequests,
       isForWatches,
       traffic,
-      onUnsupported: () => {
+      onFallback: () => {
         this.byRequests = true;
       },
       options: this.options,

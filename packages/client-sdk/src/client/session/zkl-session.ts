@@ -264,7 +264,6 @@ export class ZklSession extends ZklCalls implements Session, SessionInternals {
         else this.#expire(code, 'is no longer valid, according to the cluster');
         return true;
       },
-      onUnsupported: () => this.caller.turnToRequests(),
       isWaiting: () => this.#expiry.isWaiting,
       isIdle: () => this.#isIdle,
     };

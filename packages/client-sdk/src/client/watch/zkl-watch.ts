@@ -11,7 +11,7 @@ import { attempt } from '../../base/attempt.js';
 import type { Caller } from '../../engine/caller.js';
 import { deadlineError, attemptsOfRead } from '../../transport/errors/call-failure.js';
 import { toZxid } from '../../base/zxid.js';
-import { isZklError, makeError, type ZklError } from '../../base/api/zkl-error.js';
+import { makeError, type ZklError } from '../../base/api/zkl-error.js';
 import { requirePath } from '../../base/options/path.js';
 import { requireTimeout } from '../../engine/shared/resolve-options.js';
 import { badArguments, flag, onlyKnown, show, wholeNumber, zxid } from '../../base/options/validate.js';
@@ -315,9 +315,12 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
     this.#followUuidChange();
   }
 
-  onEnd(error: unknown): void {
-    // Streams are not supported: continue on the pipeline that uses individual requests.
-    if (!isZklError(error)) return this.#join();
+  register(): void {
+    this.#pipeline = this.#caller.watchPipeline;
+    this.#pipeline.addWatch(this);
+  }
+
+  onEnd(error: ZklError): void {
     const isWanted = this.#caller.isClosed && !this.#isLate && !(this.#isOfJob && this.#drain.closing.aborted);
     this.#end(error.path === undefined ? aboutPath(error, this.#path) : error, isWanted);
   }
@@ -327,12 +330,7 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
     if (this.#signal !== undefined) this.#leaveSignal = onAbort(this.#signal, () => this.#onAbort());
     if (this.#ended) return;
     this.#isLate = this.#caller.isClosed;
-    this.#join();
-  }
-
-  #join(): void {
-    this.#pipeline = this.#caller.watchPipeline;
-    this.#pipeline.addWatch(this);
+    this.register();
   }
 
   #pauseIfFull(): void {

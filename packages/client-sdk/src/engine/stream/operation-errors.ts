@@ -14,12 +14,6 @@ import { isZklError, makeError, type ZklError } from '../../base/api/zkl-error.j
 import type { Operation } from '../shared/operation.js';
 import type { Refusal } from '../../transport/channel/channel.js';
 
-/**
- * The rejection of a pipeline's operations if streams are unsupported. `Caller` then
- * falls back to individual requests, so applications never see it.
- */
-export const UNSUPPORTED = Symbol('session streams are not supported');
-
 /** The hint for a call that times out although its server is sending or receiving. */
 export const BEHIND_TRANSFER =
   'The connection is busy with a transfer. Raise timeoutMs, or use another client for large values and mirrors';

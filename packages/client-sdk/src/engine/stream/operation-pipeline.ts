@@ -20,6 +20,7 @@ import {
 } from '../../transport/errors/call-failure.js';
 import type { Garbled, Refusal } from '../../transport/channel/channel.js';
 import type { CallOptions } from '../../base/api/call-options.js';
+import type { ZklError } from '../../base/api/zkl-error.js';
 import { requireTimeout, TIMEOUT_MS_MAX } from '../shared/resolve-options.js';
 import type { HistoryChange } from '../cluster/cluster-uuids.js';
 import { PendingCalls } from './pending-calls.js';
@@ -34,7 +35,6 @@ import {
   isOfSession,
   overloaded,
   toRefusal,
-  UNSUPPORTED,
 } from './operation-errors.js';
 import { toZxid } from '../../base/zxid.js';
 import { SeenZxid } from './seen-zxid.js';
@@ -115,7 +115,7 @@ export class OperationPipeline implements StreamConnectionEvents {
    */
   #gap: { readonly number: number; readonly code: string; held?: Operation } | undefined;
   /** Once the pipeline has ended: creates the error with which every operation rejects. */
-  #final: ((operation: Operation) => unknown) | undefined;
+  #final: ((operation: Operation) => ZklError) | undefined;
 
   constructor(options: PipelineDependencies) {
     this.#options = options;
@@ -152,6 +152,10 @@ export class OperationPipeline implements StreamConnectionEvents {
     return this.#connection.open !== undefined;
   }
 
+  get hasEnded(): boolean {
+    return this.#final !== undefined;
+  }
+
   /** See {@link Watch.isCurrent}. */
   isCurrent(watch: StreamWatch): boolean {
     return this.isOpen && this.#watches.isCurrent(watch);
@@ -179,26 +183,17 @@ export class OperationPipeline implements StreamConnectionEvents {
     return isLate || (!this.isOpen && !(isCall && isSilent)) ? this.problem : undefined;
   }
 
-  /**
-   * Sends an operation, and resolves with the reply as converted by `toResult`.
-   *
-   * @param repeat - Provides the result if streams are unsupported. Catching that error in another
-   *   promise would delay this call's result, and later calls would settle first.
-   */
+  /** Sends an operation, and resolves with the reply as converted by `toResult`. */
   call<T>(
     body: OperationBody,
     path: string | undefined,
     bytes: number,
     toResult: ToResult,
     options: CallOptions,
-    repeat?: () => Promise<T>,
   ): Promise<T> {
     const timeoutMs = requireTimeout('timeoutMs', options.timeoutMs, this.#options.options.timeoutMs);
     return new Promise<T>((resolve, reject) => {
-      const fail: Operation['reject'] = reject;
-      const orRepeat =
-        repeat && ((error: unknown) => (error === UNSUPPORTED ? resolve(Promise.resolve().then(repeat)) : fail(error)));
-      const operation = new Operation(body, path, bytes, toResult, resolve, orRepeat ?? reject);
+      const operation = new Operation(body, path, bytes, toResult, resolve, reject);
       operation.timeoutMs = timeoutMs;
       operation.delaysHandovers = operation.isWrite && !isInternalCall(options);
       operation.observed = this.#options.options.observer?.onOperation(operation);
@@ -229,9 +224,10 @@ export class OperationPipeline implements StreamConnectionEvents {
       return;
     }
     this.#preferLeader();
-    this.#watches.add(watch);
     // A request that carries watches cannot take a probe, and a new one would restart snapshots.
     if (this.#watchRequests === undefined) this.watchProgress?.onAdded(watch);
+    // This can move the watch to another pipeline at once: see `onFallback`.
+    this.#watches.add(watch);
     this.#holdForWatches();
   }
 
@@ -284,7 +280,7 @@ export class OperationPipeline implements StreamConnectionEvents {
   }
 
   /** Ends the pipeline, and rejects all pending and later operations. Idempotent. */
-  end(error: (operation: Operation) => unknown = closedError): void {
+  end(error: (operation: Operation) => ZklError = closedError): void {
     if (this.#final !== undefined) return;
     this.#final = error;
     this.#connection.close();
@@ -304,7 +300,7 @@ export class OperationPipeline implements StreamConnectionEvents {
   }
 
   /** Ends the current watches. Calls continue. */
-  endWatches(error: (operation: Operation) => unknown = closedError): void {
+  endWatches(error: (operation: Operation) => ZklError = closedError): void {
     this.#watches.end(error(noOperation()));
     this.#holdForWatches();
   }
@@ -496,7 +492,7 @@ export class OperationPipeline implements StreamConnectionEvents {
     const isMistake = detail.code === 'CREDENTIALS_REFUSED' && this.#options.router.epoch === 0;
     const reported = isMistake ? { ...detail, retryable: false } : detail;
     const failure = { kind: 'refused', code: '', message: '', detail: reported } as const;
-    const errorOf = (operation: Operation): unknown => this.#refusalError(operation, failure, address);
+    const errorOf = (operation: Operation): ZklError => this.#refusalError(operation, failure, address);
     if (detail.code === 'NO_AUTH' || detail.code === 'CREDENTIALS_REFUSED') {
       // A session keeps retrying until it expires, in case the policy gets fixed.
       if (this.#options.session !== undefined) return false;
@@ -506,10 +502,13 @@ export class OperationPipeline implements StreamConnectionEvents {
     return false;
   }
 
-  onUnsupported(): void {
-    this.#options.onUnsupported();
-    this.end(() => UNSUPPORTED);
-    this.#options.session?.onUnsupported();
+  onFallback(): void {
+    this.#options.onFallback();
+    // A request ends with its last reply, so watches need a pipeline of their own.
+    for (const watch of this.#watches.all) {
+      this.removeWatch(watch);
+      watch.register();
+    }
   }
 
   onRetry({ problem, pauses }: Pick<Rounds, 'problem' | 'pauses'>): void {
@@ -661,12 +660,12 @@ export class OperationPipeline implements StreamConnectionEvents {
   }
 
   /** Rejects all operations that are waiting to be sent. */
-  #giveUpWaiting(errorOf: (operation: Operation) => unknown): void {
+  #giveUpWaiting(errorOf: (operation: Operation) => ZklError): void {
     for (const operation of this.#queue.waiting) if (!operation.isCallDone) this.#giveUp(operation, errorOf(operation));
   }
 
   /** Rejects an operation that has no reply yet. */
-  #giveUp(operation: Operation, error: unknown): void {
+  #giveUp(operation: Operation, error: ZklError): void {
     if (operation.isCallDone) return;
     this.#callers.reject(operation, error);
     this.progress.onAbandoned(operation);

@@ -19,8 +19,8 @@ export interface StreamConnectionDependencies {
   readonly options: ResolvedOptions;
   readonly router: Router;
   readonly clusterUuids: ClusterUuids;
-  /** Whether to send individual requests, because streams are disabled or unsupported. */
-  readonly byRequests: boolean;
+  /** Whether to begin with individual requests, because streams are disabled or unsupported. */
+  readonly beginsWithRequests: boolean;
   readonly traffic: Traffic;
   readonly streaming: Streaming | undefined;
   /** The destination: the pinned server, or else the leader or any server. */
@@ -46,8 +46,8 @@ export interface PipelineDependencies extends StreamConnectionDependencies {
   readonly isForWatches: boolean;
   /** The pipeline's calls and watches do not keep the process alive. */
   readonly isBackground?: boolean;
-  /** Switches the client to individual requests, because streams do not reach the servers. */
-  readonly onUnsupported: () => void;
+  /** Streams do not reach the servers, so the client's new pipelines and watches use requests. */
+  readonly onFallback: () => void;
 }
 
 /** The events that a stream connection reports to its pipeline, and the state that it queries. */
@@ -79,11 +79,8 @@ export interface StreamConnectionEvents extends ExchangeDependencies {
    * handled it; otherwise another server is tried.
    */
   onRefused(detail: ErrorDetail, address: string): boolean;
-  /**
-   * Bidirectional streams do not reach the servers. Called at most once, and only if no stream has
-   * ever been open.
-   */
-  onUnsupported(): void;
+  /** The connection has changed from streams to requests. It has never sent an operation. */
+  onFallback(): void;
   /** A new stream is about to be opened, if one is wanted. `rounds` has the failures so far. */
   onRetry(rounds: Pick<Rounds, 'problem' | 'pauses'>): void;
   /** Too many responses were invalid. */

@@ -26,8 +26,6 @@ export interface PipelineSession {
   onLost(): void;
   /** The cluster sent a non-retryable error. Returns true if that ends the session. */
   onRefused(code: string): boolean;
-  /** Bidirectional streams do not reach the servers. */
-  onUnsupported(): void;
   /** Whether a pong is awaited. */
   isWaiting(): boolean;
   /** Nobody waits for an idle session, so its outage is not reported. */

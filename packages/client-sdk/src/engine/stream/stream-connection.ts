@@ -30,7 +30,8 @@ const TRANSFER_GAP_MS = 1_000;
 
 /**
  * Keeps one session stream open while it is needed. It chooses the server, fails over if that
- * server is lost, silent or refusing, and backs off while no server is available.
+ * server is lost, silent or refusing, and backs off while no server is available. If its first
+ * stream is unsupported, it uses individual requests from then on.
  */
 export class StreamConnection {
   readonly #dependencies: StreamConnectionDependencies;
@@ -42,6 +43,7 @@ export class StreamConnection {
   /** The connection of the current or last stream. */
   #connection!: ServerConnection;
   #everOpen = false;
+  #byRequests: boolean;
   #openingAtMs = 0;
   /** After a server's shutdown even an idle client reconnects, to learn of further new members. */
   #followsMembers = false;
@@ -63,6 +65,7 @@ export class StreamConnection {
   constructor(dependencies: StreamConnectionDependencies, events: StreamConnectionEvents) {
     this.#dependencies = dependencies;
     this.#events = events;
+    this.#byRequests = dependencies.beginsWithRequests;
     this.#rounds = new Rounds(dependencies.router);
   }
 
@@ -239,8 +242,8 @@ export class StreamConnection {
   #openAt(endpoint: Endpoint): void {
     const connection = endpoint.connectionFor(this.#dependencies.traffic);
     const { channel } = connection;
-    const { byRequests, streaming } = this.#dependencies;
-    if (!byRequests && channel.openStream === undefined) return this.#events.onUnsupported();
+    const { streaming } = this.#dependencies;
+    if (!this.#byRequests && channel.openStream === undefined) return this.#fallBack();
     this.#state = 'opening';
     this.#openingAtMs = performance.now();
     this.#changes = this.#dependencies.clusterUuids.changes;
@@ -248,7 +251,7 @@ export class StreamConnection {
     this.#connection = connection;
     this.#token = this.#dependencies.options.tokens?.tokenFor(endpoint.url);
     const listener = this.#listenTo(endpoint);
-    const attached = byRequests ? undefined : streaming?.attach(channel, () => this.#events.hello(), listener);
+    const attached = this.#byRequests ? undefined : streaming?.attach(channel, () => this.#events.hello(), listener);
     this.#stream = attached ?? new ExchangeStream(channel, this.#events, listener, streaming);
     this.armSilence();
   }
@@ -354,15 +357,21 @@ export class StreamConnection {
       if (detail.code === 'SHUTTING_DOWN') queueMicrotask(() => this.#followMembers());
       return this.#onServerRefused(endpoint, { kind: 'refused', code: '', message: '', detail });
     }
-    if (end.kind === 'unimplemented' && end.status === undefined && this.#dependencies.byRequests) {
+    if (end.kind === 'unimplemented' && end.status === undefined && this.#byRequests) {
       // Another server may run a newer release. If none does, this error is reported.
       return this.#elsewhere(endpoint, tooOldRefusal());
     }
-    if (end.kind === 'unimplemented' && !this.#dependencies.byRequests && !this.#everOpen)
-      return this.#events.onUnsupported();
+    if (end.kind === 'unimplemented' && !this.#byRequests && !this.#everOpen) return this.#fallBack();
     const failure = explained(end);
     if (failure.kind === 'refused' && !isTlsFailure(failure)) this.#onServerRefused(endpoint, failure);
     else this.#elsewhere(endpoint, failure);
+  }
+
+  /** No stream has been open, so the pipeline's operations are all still queued, and stay so. */
+  #fallBack(): void {
+    this.#byRequests = true;
+    this.#events.onFallback();
+    this.#connectIfWanted();
   }
 
   /** Reconnects even if the client is idle, provided that the members have ever changed. */

@@ -28,6 +28,7 @@ function start() {
     const added: StreamWatch = {
       sameKey: path,
       wire: undefined,
+      register: () => undefined,
       request: () => ({
         path,
         scope: 'node',
@@ -236,8 +237,8 @@ describe('the watches of a pipeline', () => {
     stand(1);
     watches.tell([batch(2n, 1, 2)]);
     take();
-    watches.end(new Error('over'));
-    expect(take()).toEqual({ sent: [], told: ['a ended: over', 'b ended: over', 'c ended: over'] });
+    watches.end(makeError({ code: 'CLIENT_CLOSED', message: 'over', outcome: 'rejected' }));
+    expect(take()).toEqual({ sent: [], told: ['a ended: CLIENT_CLOSED: over.', 'b ended: CLIENT_CLOSED: over.', 'c ended: CLIENT_CLOSED: over.'] });
     expect(watches.size).toBe(0);
   });
 });

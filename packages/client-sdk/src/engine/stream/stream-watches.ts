@@ -52,6 +52,10 @@ export class StreamWatches {
     return this.#wires.size;
   }
 
+  get all(): StreamWatch[] {
+    return [...this.#wires.values()].flatMap((wire) => [...wire.watches]);
+  }
+
   /** Whether the server is sending a snapshot, which a new stream would have to start again. */
   get isLoading(): boolean {
     return [...this.#wires.values()].some((wire) => wire.isRegistered && wire.isLoading);
@@ -89,7 +93,7 @@ export class StreamWatches {
     const { wire } = watch;
     if (wire === undefined) return;
     wire.remove(watch);
-    if (wire.size === 0 && this.#drop(wire)) this.#dependencies.send({ kind: 'cancelWatch', id: wire.id });
+    if (wire.watches.size === 0 && this.#drop(wire)) this.#dependencies.send({ kind: 'cancelWatch', id: wire.id });
   }
 
   /** Registers all watches on a new stream. */
@@ -121,7 +125,7 @@ export class StreamWatches {
   }
 
   /** Ends all watches with the error that ended the pipeline. */
-  end(error: unknown): void {
+  end(error: ZklError): void {
     for (const wire of [...this.#wires.values()]) this.#end(wire, error);
   }
 
@@ -162,7 +166,7 @@ export class StreamWatches {
     this.#end(wire, refusalError(call, { kind: 'refused', code: '', message: '', detail }, 'the server'));
   }
 
-  #end(wire: WireWatch, error: unknown): void {
+  #end(wire: WireWatch, error: ZklError): void {
     this.#drop(wire);
     wire.end(error);
   }

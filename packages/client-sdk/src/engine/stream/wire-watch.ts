@@ -1,4 +1,5 @@
 import type { WatchOptions } from '@zkl/wire';
+import type { ZklError } from '../../base/api/zkl-error.js';
 import { ListenerGroup } from './listener-group.js';
 import type { SharedBatch } from './shared-batch.js';
 
@@ -10,6 +11,8 @@ export interface StreamWatch {
   readonly isInternal?: boolean;
   /** The registration that serves this watch, which also sets this field. */
   wire: WireWatch | undefined;
+  /** Adds the watch to the pipeline that now carries its caller's watches. */
+  register(): void;
   /** The options for registering the watch from its current position. */
   request(): Omit<WatchOptions, 'id'> | undefined;
   /** The server has registered the watch, and reports every change after this zxid. */
@@ -25,7 +28,7 @@ export interface StreamWatch {
   /** The watch is about to be registered again from its last position. */
   onCut(): void;
   /** The server refused the watch, or the pipeline has ended with this error. */
-  onEnd(error: unknown): void;
+  onEnd(error: ZklError): void;
 }
 
 /**
@@ -54,8 +57,8 @@ export class WireWatch {
     watch.wire = this;
   }
 
-  get size(): number {
-    return this.#watches.size;
+  get watches(): ReadonlySet<StreamWatch> {
+    return this.#watches;
   }
 
   /** Returns the options for registering from the watches' common position. */
@@ -107,7 +110,7 @@ export class WireWatch {
     this.ungrouped.delete(watch);
   }
 
-  end(error: unknown): void {
+  end(error: ZklError): void {
     for (const watch of [...this.#watches]) {
       this.remove(watch);
       watch.onEnd(error);

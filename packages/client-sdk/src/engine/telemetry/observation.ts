@@ -1,7 +1,6 @@
 import { failSpan, quietly, type Reply, type TelemetrySpan, type Zxid } from '@zkl/wire';
 import { isZklError } from '../../base/api/zkl-error.js';
 import { toBigint } from '../../base/zxid.js';
-import { UNSUPPORTED } from '../stream/operation-errors.js';
 import type { ObservedOperation, Origin } from '../shared/operation.js';
 import type { ClientInstruments, Ended } from './client-instruments.js';
 
@@ -34,8 +33,6 @@ export class Observation implements ObservedOperation, Ended {
   }
 
   onEnd(attempts: number, error: unknown): void {
-    // The call is repeated as an individual request, and is observed then.
-    if (error === UNSUPPORTED) return;
     this.attempts = attempts;
     this.end(error === undefined ? 'OK' : codeOf(error), isZklError(error) ? error.outcome : undefined);
   }
