@@ -37,6 +37,8 @@ import { INTERNAL_CALL } from '../base/internal-call.js';
  * expire.
  */
 const SESSIONS_CLOSE_MS = 1_000;
+/** How much of that time a handover or a session's close can spend waiting for an exclusion. */
+const EXCLUSION_WAIT_MS = SESSIONS_CLOSE_MS / 2;
 
 /** The {@link Client} for browsers, and the base of that for Node.js. */
 export class ZklClient extends ZklCalls implements Client {
@@ -180,6 +182,8 @@ export class ZklClient extends ZklCalls implements Client {
       const writing = this.caller.handover.untilWritten(undefined, { withinMs, bypassesStream: true });
       if (writing !== undefined) await writing;
     }
+    for (const via of [this, ...this.sessions])
+      via[INTERNALS].caller?.pipeline.exclusions.limitWaits(EXCLUSION_WAIT_MS);
     if (delayedWrites.finished !== undefined) await this.#finishHandovers(delayedWrites.finished);
     this.caller.end(undefined, true);
     this.#opener?.end(undefined, true);

@@ -16,6 +16,7 @@ import { checkConsistency } from '../base/options/read-options.js';
 import { problemError } from './shared/diagnostics.js';
 import { TIMEOUT_MS_MAX } from './shared/resolve-options.js';
 import { backgroundTimeout } from '../base/process-hold.js';
+import type { Problem } from '../transport/errors/call-failure.js';
 import { Handover } from './handover.js';
 
 /** The stream of each client's `excludeAbandonedWrites`, shared because thousands may wait. */
@@ -77,6 +78,11 @@ export class Caller {
 
   get hasSession(): boolean {
     return this.#session !== undefined;
+  }
+
+  /** The last failure of the stream of `excludeAbandonedWrites`. */
+  get exclusionProblem(): Problem | undefined {
+    return asides.get(this.clusterAccess)?.caller.pipeline.problem;
   }
 
   /** See {@link OperationPipeline.stalledBy}. */
@@ -158,7 +164,7 @@ export class Caller {
    * ended. It has a stream of its own, so that no local read waits behind it in an outage.
    */
   async excludeAbandonedWrites(signal: AbortSignal, limitMs: number, onUnconfirmed: () => void): Promise<void> {
-    if (!this.clusterAccess.activity.abandonedWrites.delayHandovers || signal.aborted) return;
+    if (!this.clusterAccess.activity.abandonedWrites.delayHandovers() || signal.aborted) return;
     const { clusterAccess } = this;
     const aside = asides.get(clusterAccess) ?? {
       caller: new Caller(clusterAccess, 'sessions', undefined, true),

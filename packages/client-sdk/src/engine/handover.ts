@@ -34,6 +34,8 @@ export interface HandoverOptions {
   readonly withinMs?: number | undefined;
   /** The work is not handed over on the caller's stream, so that stream is waited for too. */
   readonly bypassesStream?: boolean | undefined;
+  /** Receives each wait for exclusions of a release that bypasses the stream. */
+  readonly onExcluding?: ((ended: Promise<void>) => void) | undefined;
   /** The function that did the work. The updates that other code has queued are no part of it. */
   readonly origin?: FunctionRun | undefined;
   /** Items do not wait for the writes of recipes, or each would wait for the item before it. */
@@ -101,11 +103,15 @@ export class Handover {
     const parts = [...writes, ...needed].filter((part) => part !== undefined);
     // A release that bypasses the stream has no place behind an exclusion there.
     const excludes = options.isRelease === true && options.bypassesStream === true;
-    if (parts.length === 0 && !(excludes && abandonedWrites.delayHandovers)) return undefined;
+    if (parts.length === 0 && !(excludes && abandonedWrites.delayHandovers())) return undefined;
     const ended = excludes ? new AbortController() : undefined;
     if (ended !== undefined) {
       const report = this.#reporter(path, UNCONFIRMED);
-      const exclude = (): Promise<void> => this.#caller.excludeAbandonedWrites(ended.signal, 2 * this.#limitMs, report);
+      const exclude = (): Promise<void> => {
+        const excluding = this.#caller.excludeAbandonedWrites(ended.signal, 2 * this.#limitMs, report);
+        if (abandonedWrites.delayHandovers()) options.onExcluding?.(excluding);
+        return excluding;
+      };
       // A stalled stream can use up the limit, and further writes can be given up meanwhile.
       parts.push(Promise.all([...parts, exclude()]).then(exclude));
     }
@@ -133,8 +139,8 @@ export class Handover {
    * @param waitedMs - How much of the limit the handover has already used.
    */
   followAbandonedWrites(path: string | undefined, withinMs = Infinity, waitedMs = 0): void {
-    if (!this.#caller.clusterAccess.activity.abandonedWrites.delayHandovers) return;
     const { exclusions, progress } = this.#caller.pipeline;
+    if (!exclusions.areNeeded) return;
     const leftMs = Math.min(this.#limitMs, withinMs) - waitedMs;
     // A wait that has used up the limit was reported.
     const onUnconfirmed = leftMs > 0 ? this.#reporter(path, UNCONFIRMED) : () => undefined;

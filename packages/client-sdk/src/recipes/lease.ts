@@ -1,7 +1,8 @@
 import { LockService, type AcquireResponse } from '@zkl/protocol/lean-lock';
 import type { CallOptions } from '../base/api/call-options.js';
 import { isZklError, makeError } from '../base/api/zkl-error.js';
-import { checkArguments, checkCallOptions } from '../base/options/call-arguments.js';
+import { attempt } from '../base/attempt.js';
+import { checkArguments, checkCallOptions, copyOptions } from '../base/options/call-arguments.js';
 import { requirePath } from '../base/options/path.js';
 import { badArguments, show, wholeNumber } from '../base/options/validate.js';
 import { JoinedSignal } from '../base/signals/join-signals.js';
@@ -11,6 +12,7 @@ import { decodeText } from '../engine/codec/data.js';
 import { requireTimeout, TIMEOUT_MS_MAX } from '../engine/shared/resolve-options.js';
 import { withResolvers } from '../base/signals/with-resolvers.js';
 import { drainOf, internalsOf } from './internal/internals-of.js';
+import { ReleaseTimeout } from './lease/release-timeout.js';
 import { untilAborted } from './internal/until-aborted.js';
 import { handOver, takeOver } from './internal/hand-over.js';
 
@@ -189,13 +191,20 @@ export async function renewLease(client: Client, lease: string, options: CallOpt
  * Releases a lease's lock. If the lease has ended, this does nothing, also to a later holder. It
  * first waits for the client's earlier writes, for at most a quarter of its `sessionTimeoutMs`, or
  * this call's `timeoutMs`.
+ *
+ * The wait for a write that was given up counts against the call's timeout. If it uses all of that,
+ * the call fails and the lease is not released, so that the write cannot follow the release.
  */
 export async function releaseLease(client: Client, lease: string, options: CallOptions = {}): Promise<void> {
   checkArguments('releaseLease(client, lease, options)', options, arguments[3]);
   checkLease('releaseLease', lease, options);
-  const wait = { signal: options.signal, withinMs: options.timeoutMs, bypassesStream: true, isRelease: true };
   const caller = callerOf(client);
-  const releasing = handOver(client, undefined, () => sendRelease(caller, lease, options), wait);
+  const timeout = new ReleaseTimeout(caller, options);
+  const { signal, onExcluding } = timeout;
+  const wait = { signal, onExcluding, withinMs: options.timeoutMs, bypassesStream: true, isRelease: true };
+  const send = (): Promise<void> =>
+    attempt(() => sendRelease(caller, lease, { ...copyOptions(options), timeoutMs: timeout.end() }));
+  const releasing = handOver(client, undefined, send, wait);
   drainOf(client).stayOpenFor(releasing);
   await releasing;
 }

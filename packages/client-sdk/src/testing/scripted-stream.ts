@@ -17,6 +17,7 @@ import {
   type RefusedReply,
   type Reply,
   type WriteId,
+  type Zxid,
 } from '@zkl/wire';
 import { vi } from 'vitest';
 import type { StreamEnd } from '../transport/channel/channel.js';
@@ -63,6 +64,8 @@ export class ScriptedStream {
   /** Every operation so far, such as `delete /a`. */
   readonly received: string[] = [];
   readonly writeIds: WriteId[] = [];
+  /** The zxid after which each watch resumes. */
+  readonly watchedFrom: Zxid[] = [];
   hello: AttachHello | undefined;
   lastPing = 0n;
   isClosed = false;
@@ -84,6 +87,8 @@ export class ScriptedStream {
         this.received.push('path' in command ? `${command.kind} ${command.path}` : command.kind);
         this.writeIds.push(writeId!);
       } else {
+        if (operationClass === CLASS_WATCH)
+          this.watchedFrom.push({ epoch: reader.fromEpoch, counter: reader.fromCounter });
         const name = NAMES[operationClass]!;
         const hasPath = operationClass === CLASS_READ || operationClass === CLASS_WATCH;
         this.received.push(hasPath ? `${name} ${readUtf8(bytes, pathStart, pathEnd)}` : name);

@@ -177,6 +177,8 @@ export interface Client extends Calls, AsyncDisposable {
    * - The client is reconnecting, or its connection's send buffer is full.
    * - With TLS or HTTP/2, the client has sent something in this event loop iteration or the
    *   previous one. Node.js then delays the next write.
+   * - With HTTP/2, the exit follows a response without another turn of the event loop. Node.js is
+   *   then still processing that response, and defers the write.
    * - The client has `stream: false`, and a request is in flight or needs a bearer token.
    */
   close(): Promise<void>;

@@ -16,6 +16,7 @@ import { toBigint } from '../../base/zxid.js';
 import { isZklError, makeError, type ZklError } from '../../base/api/zkl-error.js';
 import type { CallOptions } from '../../base/api/call-options.js';
 import type { HistoryChange } from '../../engine/cluster/cluster-uuids.js';
+import { WAIT_SHARE_MAX } from '../../engine/stream/exclusions.js';
 import { keepAliveOf } from '../../engine/stream/keep-alive-request.js';
 import type { PipelineSession } from '../../engine/stream/pipeline-session.js';
 import { createInternals, INTERNALS, type Internals, type SessionInternals } from '../internals.js';
@@ -37,8 +38,6 @@ const FINAL_CODES: ReadonlySet<string> = new Set(['SESSION_EXPIRED', 'SESSION_MO
  * timers do not count time in system sleep.
  */
 const LOOK_MS = 1_000;
-/** A closing client abandons its sessions after a second, so their close must be sent earlier. */
-const INTERNAL_CLOSE_WAIT_MS = 500;
 
 /** The servers' default for `AttachWelcome.endsWithConnectionMs`, assumed until one reports it. */
 const ENDS_WITH_CONNECTION_MS = 2_000;
@@ -187,11 +186,15 @@ export class ZklSession extends ZklCalls implements Session, SessionInternals {
     // Abort the signal first: once the cluster closes the session, others can take its locks.
     this.#finish('closed', this.#error('SESSION_EXPIRED', 'was closed'));
     try {
-      const close = (): Promise<void> => this.#close({ ...INTERNAL_CALL, timeoutMs, ...options });
+      const close = (): Promise<void> => {
+        // The timeout of the close would drop the handovers that wait for an exclusion before it.
+        this.caller.pipeline.exclusions.limitWaits((options?.timeoutMs ?? timeoutMs) * WAIT_SHARE_MAX);
+        return this.#close({ ...INTERNAL_CALL, timeoutMs, ...options });
+      };
       const wait = { signal: options?.signal, withinMs: options?.timeoutMs, isRelease: true };
       const { handover } = this.caller;
       const isInternal = isInternalCall({ ...options });
-      if (isInternal) handover.followAbandonedWrites(undefined, INTERNAL_CLOSE_WAIT_MS);
+      if (isInternal) handover.followAbandonedWrites(undefined);
       const delayed = isInternal ? undefined : handover.delay(undefined, close, wait);
       await (delayed ?? close());
     } catch (error) {

@@ -16,8 +16,9 @@ export class AbandonedWrites {
   /** Set while a pipeline awaits the replies to many exclusions: whom to call afterwards. */
   waitingForTurn: Set<() => void> | undefined;
 
-  get delayHandovers(): boolean {
-    for (const { delaysHandovers } of this.#byClientId.values()) if (delaysHandovers) return true;
+  /** @param ownId - Does not count: a pipeline excludes its own writes without a wait. */
+  delayHandovers(ownId?: string): boolean {
+    for (const [clientId, entry] of this.#byClientId) if (entry.delaysHandovers && clientId !== ownId) return true;
     return false;
   }
 

@@ -115,6 +115,13 @@ describe('after a write was given up, the next write', () => {
     expect(cluster.stream.writeIds.at(-1)).toEqual({ clientId, requestId: 2, answeredThrough: 1 });
   });
 
+  it('counts as stalled once it is late, although its exclusion has no deadline', async () => {
+    const { client } = await start();
+    track(client.delete('/next'));
+    await advance(400);
+    expect(client[INTERNALS].caller!.stalledBy(300)).toMatchObject({ code: 'TIMEOUT' });
+  });
+
   it('gets its own error behind an exclusion that has succeeded', async () => {
     const { cluster, client } = await start();
     const next = track(client.delete('/next'));
@@ -166,6 +173,8 @@ describe('a handover in a session, after its client has given up a write', () =>
     stream.received.length = stream.writeIds.length = 0;
     return { ...scene, ...abandoned, stream, reply, release };
   }
+
+  type Scene = Awaited<ReturnType<typeof startSession>>;
 
   it.each([{ isRelease: true }, { isItem: true }])('follows its exclusion, and no call overtakes: %o', async (kind) => {
     const { session, stream, reply, release, exclusionId } = await startSession();
@@ -225,6 +234,21 @@ describe('a handover in a session, after its client has given up a write', () =>
     await reply(EXCLUDED);
     expect(stream.received.filter((call) => call === 'delete /lock').length).toBeLessThan(2);
     expect(stream.writeIds).toContainEqual(secondId);
+  });
+
+  it('follows the later exclusion of the same id after an outage, which replaces the earlier one', async () => {
+    const scene = await startSession();
+    const { cluster, stream, release } = scene;
+    release();
+    await advance();
+    const secondId = await abandonNext(scene);
+    await advance(1_000);
+    release();
+    await advance(1_500);
+    stream.end();
+    await advance();
+    expect(cluster.stream.received[0]).toBe(EXCLUSION);
+    expect(cluster.stream.writeIds[0]).toEqual(secondId);
   });
 
   it.each([
@@ -299,6 +323,21 @@ describe('a handover in a session, after its client has given up a write', () =>
     track(client.close());
     await advance(900);
     expect(stream.received).toEqual([EXCLUSION, 'delete /lock', 'sessionClose']);
+  });
+
+  it.each([
+    ['its session', 400, ({ session }: Scene) => session.close({ timeoutMs: 1_600 })],
+    ['its client', 500, ({ client }: Scene) => client.close()],
+  ])('is sent before the close of %s would drop it, after %i ms', async (_, waitMs, close) => {
+    const scene = await startSession();
+    const { session, stream } = scene;
+    track(handOver(session, '/lock', () => session.delete('/lock', INTERNAL_CALL)));
+    await advance();
+    track(close(scene));
+    await advance(waitMs - 50);
+    expect(stream.received).toEqual([EXCLUSION]);
+    await advance(100);
+    expect(stream.received.filter((call) => call !== EXCLUSION)).toEqual(['delete /lock', 'sessionClose']);
   });
 
   it.each([true, false])('follows that of a session that has ended only on the client: %s', async (isAborted) => {
@@ -500,6 +539,48 @@ describe('handovers in many sessions that have each given up a write', () => {
   });
 });
 
+describe('a closing client', () => {
+  /** The client's handover waits for the exclusion of a write whose session has ended. */
+  async function startWaiting(options = {}) {
+    const { cluster, client, session, events } = await startScriptedSession();
+    await advance();
+    track(session.delete('/abandoned'));
+    await advance();
+    session.abandon();
+    const item = track(handOver(client, '/queue', () => client.delete('/item', options)));
+    await advance();
+    const closing = track(client.close());
+    await advance();
+    return { cluster, events, item, closing };
+  }
+
+  it('waits for a handover that follows an exclusion', async () => {
+    const { cluster, events, item, closing } = await startWaiting();
+    await cluster.reply(EXCLUDED);
+    await cluster.reply(DELETED);
+    expect([item.status, closing.status, events]).toEqual(['resolved', 'resolved', []]);
+  });
+
+  it('sends it with a warning if the exclusion is not confirmed in time', async () => {
+    const { cluster, events, closing } = await startWaiting(INTERNAL_CALL);
+    await advance(400);
+    expect(cluster.stream.received).toEqual([EXCLUSION]);
+    await advance(100);
+    expect([cluster.stream.received, events]).toEqual([[EXCLUSION, 'delete /item'], ['handover_timed_out']]);
+    await advance(500);
+    expect(closing.status).toBe('resolved');
+  });
+
+  it('does not wait for a handover that is sent together with the exclusion of its own write', async () => {
+    const scene = await start();
+    track(handOver(scene.client, '/queue', () => scene.client.delete('/item')));
+    await advance();
+    const closing = track(scene.client.close());
+    await advance();
+    expect([scene.cluster.stream.received, closing.status]).toEqual([[EXCLUSION, 'delete /item'], 'resolved']);
+  });
+});
+
 it('a handover does not cancel the close of a session that was given up', async () => {
   const { cluster, client, session } = await startScriptedSession();
   await advance();
@@ -548,15 +629,15 @@ it.each([
 });
 
 describe('the release of a lease, after its client has given up a write', () => {
-  async function release() {
-    const scene = await start();
+  async function release(options = {}, clientOptions = {}) {
+    const scene = await start(clientOptions);
     const { cluster, client } = scene;
     track(client.exists('/read'));
     await cluster.reply(ABSENT);
     const dataStream = cluster.stream;
-    track(releaseLease(client, 'lease'));
+    const released = track(releaseLease(client, 'lease', options));
     await advance();
-    return { ...scene, dataStream };
+    return { ...scene, dataStream, released };
   }
 
   it('waits for its exclusion, on a stream that it closes afterwards', async () => {
@@ -615,6 +696,53 @@ describe('the release of a lease, after its client has given up a write', () => 
     track(releaseLease(client, 'lease'));
     await advance();
     expect(cluster.streams.slice(1).flatMap(({ writeIds }) => writeIds)).toEqual([exclusionId]);
+  });
+
+  it.each([
+    ['its own', { timeoutMs: 1_000 }, {}],
+    ["its client's", {}, { timeoutMs: 1_000 }],
+  ])('fails at %s timeout without being sent, with the error of the exclusion', async (_, options, clientOptions) => {
+    const { cluster, released, events } = await release(options, clientOptions);
+    cluster.onHello = (stream) => stream.sendGoodbye('NO_QUORUM');
+    await cluster.reply(refused('NO_QUORUM'));
+    await advance(800);
+    expect(released.status).toBe('pending');
+    await advance(100);
+    expect(released.status).toBe('NO_QUORUM rejected');
+    expect(cluster.calls).not.toContain('Release');
+    expect(events).not.toContain('handover_timed_out');
+  });
+
+  it.each([
+    ['is confirmed', 1_000, true],
+    ['has reached the limit of its wait', 4_000, false],
+  ])('has the rest of its timeout once the exclusion %s', async (_, timeoutMs, isConfirmed) => {
+    const { cluster, released } = await release({ timeoutMs });
+    cluster.failures['Release'] = 'silent';
+    await advance(500);
+    if (isConfirmed) for (const reply of [EXCLUDED, ABSENT]) await cluster.reply(reply);
+    await advance(timeoutMs - 800);
+    expect([released.status, cluster.calls.includes('Release')]).toEqual(['pending', true]);
+    await advance(300);
+    expect(released.status).toBe('TIMEOUT unknown');
+  });
+
+  it('is still sent if only the stream of that write has stalled for the whole timeout', async () => {
+    const { cluster, client } = await start();
+    const released = track(releaseLease(client, 'lease', { timeoutMs: 1_000 }));
+    await advance();
+    const stream = cluster.streams.find(({ received }) => received.includes(EXCLUSION))!;
+    for (const reply of [EXCLUDED, ABSENT]) await (stream.sendReplies(reply), advance());
+    await advance(1_000);
+    expect(released.status).toBe('resolved');
+  });
+
+  it('can be aborted, also by a controller that stands for its options', async () => {
+    const controller = new AbortController();
+    const { released } = await release(controller);
+    controller.abort();
+    await advance();
+    expect(released.status).toBe('ABORTED rejected');
   });
 
   it('keeps the limit of its wait', async () => {

@@ -19,7 +19,7 @@ type FailureReply = ErrorResult | RefusedReply;
 /** These concern only the excluded client id, so they must not delay the writes of another. */
 const CODES_OF_ID: ReadonlySet<string> = new Set(['TOO_MANY_CLIENTS', 'TOO_MANY_REQUESTS']);
 /** A write waits for at most this fraction of its timeout, so that it can still succeed. */
-const WAIT_SHARE_MAX = 1 / 4;
+export const WAIT_SHARE_MAX = 1 / 4;
 /**
  * While a session has this many exclusions in flight, the others wait for their turn. After an
  * outage, each of a thousand sessions would otherwise exclude the writes of all the others.
@@ -68,7 +68,8 @@ export class Exclusions {
   /** The exclusions of other pipelines' writes that are in flight. */
   readonly #sent = new Set<Exclusion>();
   #timer: ReturnType<typeof setTimeout> | undefined;
-  #isExiting = false;
+  /** Is lowered when the pipeline is about to end: see `limitWaits`. */
+  #waitMsMax = Infinity;
   #isOwnSent = false;
   /** Why the cluster may not know the client id yet, if another attempt can change that. */
   #obstacle: RefusedReply | undefined;
@@ -85,14 +86,27 @@ export class Exclusions {
     this.#flush = flush;
   }
 
-  /** Makes the next writes follow the abandoned writes of all other pipelines. */
-  require(wait: ExclusionWait): void {
-    this.#deferred = this.#deferred === undefined ? wait : merged(this.#deferred, wait);
+  /** Whether another pipeline has given up a write that a handover must follow. */
+  get areNeeded(): boolean {
+    return this.#abandoned.delayHandovers(this.#identity.clientId);
   }
 
-  /** From now on nothing waits for a reply, because the process is exiting. */
+  /** Makes the next writes follow the abandoned writes of all other pipelines. */
+  require(wait: ExclusionWait): void {
+    this.#deferred = this.#limited(this.#deferred === undefined ? wait : merged(this.#deferred, wait));
+  }
+
+  /** Shortens all present and later waits, whose writes the end of the pipeline would drop. */
+  limitWaits(withinMs: number): void {
+    this.#waitMsMax = Math.min(this.#waitMsMax, withinMs);
+    for (const each of this.#required.values()) each.wait = this.#limited(each.wait);
+    this.#deferred = this.#limited(this.#deferred);
+    this.#flush();
+  }
+
+  /** From now on nothing waits for a reply or is reported, because the process is exiting. */
   onExit(): void {
-    this.#isExiting = true;
+    this.limitWaits(-Infinity);
     this.#endTurn();
   }
 
@@ -158,15 +172,19 @@ export class Exclusions {
     clearTimeout(this.#timer);
     this.#isOwnSent = false;
     this.#obstacle = undefined;
-    this.#deferred &&= { ...this.#deferred, position: 0 };
     this.#sent.clear();
     this.#endTurn();
-    // The latest exclusion of an id covers the earlier ones, which would pile up in an outage.
+    // The latest exclusion of an id covers the earlier ones, which would pile up in an outage. It
+    // therefore precedes all writes, also the handovers that waited for an earlier one.
     const latest = new Map([...this.#required].map((entry) => [entry[0].clientId, entry]));
     this.#required.clear();
     for (const [exclusion, { wait }] of latest.values()) {
       this.#required.set(exclusion, { wait: wait && { ...wait, position: 0 }, isSent: false });
     }
+  }
+
+  #limited(wait: ExclusionWait | undefined): ExclusionWait | undefined {
+    return wait && { ...wait, untilMs: Math.min(wait.untilMs, performance.now() + this.#waitMsMax) };
   }
 
   #requireNow(wait: ExclusionWait): void {
@@ -230,7 +248,7 @@ export class Exclusions {
     let leftMs = Infinity;
     for (const requirement of before) {
       const { wait } = requirement;
-      if (wait === undefined || this.#isExiting) continue;
+      if (wait === undefined) continue;
       const untilMs = Math.min(wait.untilMs, calledAtMs + next.timeoutMs * WAIT_SHARE_MAX);
       if (untilMs > nowMs) leftMs = Math.min(leftMs, untilMs - nowMs);
       else {

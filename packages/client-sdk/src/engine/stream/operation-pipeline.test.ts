@@ -116,14 +116,6 @@ describe('a call', () => {
     expect(call.status).toBe('PROTOCOL rejected');
   });
 
-  it('becomes an individual request if streams do not reach the server', async () => {
-    const { cluster, client } = startScripted();
-    cluster.onHello = (stream) => stream.end({ kind: 'unimplemented' });
-    const call = track(client.delete('/a'));
-    await cluster.reply(DELETED);
-    expect(call.status).toBe('resolved');
-  });
-
   it('fails when its client is closed, which also ends watches and the stream', async () => {
     const { cluster, client, first } = await start();
     const before = [trackWatch(client, '/a'), track(client.delete('/sent'))];
@@ -134,6 +126,92 @@ describe('a call', () => {
     expect(before.map(({ status }) => status)).toEqual(['resolved', 'CLIENT_CLOSED unknown']);
     expect(after.map(({ status }) => status)).toEqual(['CLIENT_CLOSED rejected', 'CLIENT_CLOSED rejected']);
     expect([first.isClosed, cluster.streams.length]).toEqual([true, 1]);
+  });
+});
+
+describe('if streams do not reach the server', () => {
+  function startRefused(options: Partial<ClientOptions> = {}) {
+    const { cluster, client } = startScripted({ discover: false, ...options });
+    cluster.onHello = (stream) => stream.end({ kind: 'unimplemented' });
+    const requests = () => cluster.streams.filter(({ received }) => received.length > 0);
+    return { cluster, client, requests };
+  }
+
+  it('the queued calls are sent in order as a request, and each watch in a request of its own pipeline', async () => {
+    const { client, requests } = startRefused();
+    const watches = [trackWatch(client, '/v'), trackWatch(client, '/w')];
+    const calls = [track(client.delete('/a')), track(client.exists('/b'))];
+    await advance();
+    const received = requests().map((request) => request.received.join());
+    expect(received.sort()).toEqual(['delete /a,read /b', 'watch /v,watch /w']);
+    requests()
+      .find((request) => request.writeIds.length > 0)!
+      .sendReplies(DELETED, ABSENT);
+    await advance();
+    expect(calls.map(({ status }) => status)).toEqual(['resolved', 'resolved']);
+    await client.close();
+    await advance();
+    expect(watches.map(({ status }) => status)).toEqual(['resolved', 'resolved']);
+  });
+
+  it('a call works after a watch has found that out', async () => {
+    const { cluster, client } = startRefused();
+    trackWatch(client, '/w');
+    await advance();
+    const call = track(client.delete('/a'));
+    await cluster.reply(DELETED);
+    expect(call.status).toBe('resolved');
+  });
+
+  it('a call keeps its deadline', async () => {
+    const { cluster, client } = startScripted();
+    cluster.pause();
+    const call = track(client.delete('/a', { timeoutMs: 1_000 }));
+    await advance(900);
+    cluster.stream.end({ kind: 'unimplemented' });
+    await advance(150);
+    expect(call.status).toBe('TIMEOUT unknown');
+  });
+
+  it('a write is resent as a request, with its number, also to a server that has streams', async () => {
+    const { cluster, client, requests } = startRefused({ endpoints: ['127.0.0.1:1', '127.0.0.1:2'] });
+    track(client.delete('/a'));
+    await advance();
+    cluster.onHello = undefined;
+    await cluster.cut();
+    const [first, second] = requests();
+    expect([second!.serverId, second!.hello, second!.writeIds]).toEqual([
+      3 - first!.serverId,
+      undefined,
+      first!.writeIds,
+    ]);
+  });
+
+  it('a pipeline that has had a stream keeps to streams', async () => {
+    const { cluster, client } = await start();
+    cluster.onHello = (stream) => stream.end({ kind: 'unimplemented' });
+    const call = track(client.delete('/a'));
+    await cluster.cut();
+    await advance(1_000);
+    expect(call.status).toBe('PROTOCOL unknown');
+  });
+
+  it('a channel without streams gets requests at once, and leaves no watch behind', async () => {
+    const { cluster, client, requests } = startRefused();
+    const channel = cluster.channel.bind(cluster);
+    cluster.channel = (serverId) => ({ ...channel(serverId), openStream: undefined }) as never;
+    trackWatch(client, '/w');
+    await advance();
+    expect(requests().map(({ received }) => received)).toEqual([['watch /w']]);
+    expect(client[INTERNALS].caller!.handover.untilWatchesCatchUp('/lock')).toBeUndefined();
+  });
+
+  it('a closed client opens no request for its first watch', async () => {
+    const { cluster, client } = startRefused({ stream: false });
+    await client.close();
+    const watch = trackWatch(client, '/a');
+    await advance();
+    expect([watch.status, cluster.streams]).toEqual(['CLIENT_CLOSED rejected', []]);
   });
 });
 

@@ -432,7 +432,7 @@ export class OperationPipeline implements StreamConnectionEvents {
       operation.observed?.onReply(reply, origin);
       if (this.#holdsBack(operation, reply)) continue;
       if (reply.kind === 'refused' || reply.kind === 'error') {
-        if (!this.#onFailure(operation, operation.isWrite ? this.exclusions.explain(reply) : reply)) return;
+        this.#onFailure(operation, operation.isWrite ? this.exclusions.explain(reply) : reply);
       } else {
         this.#answered(operation, reply);
         this.#callers.deliver(operation, reply, origin);
@@ -562,8 +562,8 @@ export class OperationPipeline implements StreamConnectionEvents {
     this.#queue.pacer.onAnswered(operation, !isInLog);
   }
 
-  /** Handles an error reply. Returns false if the stream was closed to resend the operation. */
-  #onFailure(operation: Operation, reply: ErrorResult | RefusedReply): boolean {
+  /** Handles an error reply. That can close the stream, to resend the operation. */
+  #onFailure(operation: Operation, reply: ErrorResult | RefusedReply): void {
     const { body } = operation;
     const refusal = toRefusal(reply, this.#hints[reply.code]);
     const isRetryable = refusal.retryable && !isToldAtOnce(refusal.failure);
@@ -572,7 +572,7 @@ export class OperationPipeline implements StreamConnectionEvents {
       if (body.operation.kind !== 'exclusion') this.#onControlRefused(body.operation, operation, refusal.failure);
       else if (this.exclusions.onFailure(body.operation, reply, isRetryable))
         this.#retryAfter(reply.code, refusal.failure);
-      return true;
+      return;
     }
     if (refusal.outcome === 'rejected') operation.mayBeApplied = operation.mayBeAppliedBefore;
     if (isRetryable && !(operation.isCallDone && body.kind === 'read')) {
@@ -580,23 +580,20 @@ export class OperationPipeline implements StreamConnectionEvents {
       if (reply.code === 'OUT_OF_ORDER') for (const held of this.#queue.inFlight) this.#queue.pacer.onHeld(held, false);
       // The writes behind this one will be refused as out of order, so resend them all, starting
       // with this one.
-      this.#retryAfter(reply.code, refusal.failure);
-      return false;
+      return this.#retryAfter(reply.code, refusal.failure);
     }
     if (operation.isWrite && reply.code === 'CLIENT_FORGOTTEN') {
       // The cluster would refuse every other write with this client id too.
-      this.#renumber();
-      return false;
+      return this.#renumber();
     }
     this.#answered(operation, reply);
     if (!operation.isCallDone) this.#callers.reject(operation, this.#refusalError(operation, refusal.failure));
-    if (isOfSession(reply.code) && this.#options.session?.onRefused(reply.code) === true) return false;
+    if (isOfSession(reply.code) && this.#options.session?.onRefused(reply.code) === true) return;
     // If an earlier attempt may have been applied, so may the writes behind it. They must keep
     // their numbers then, because with new numbers they could be applied twice.
     if (operation.isWrite && reply.kind === 'refused' && !operation.mayBeApplied) {
       this.#gap ??= { number: operation.requestId, code: reply.code };
     }
-    return true;
   }
 
   #retryAfter(code: string, refusal: Refusal): void {

@@ -238,7 +238,10 @@ describe('the watches of a pipeline', () => {
     watches.tell([batch(2n, 1, 2)]);
     take();
     watches.end(makeError({ code: 'CLIENT_CLOSED', message: 'over', outcome: 'rejected' }));
-    expect(take()).toEqual({ sent: [], told: ['a ended: CLIENT_CLOSED: over.', 'b ended: CLIENT_CLOSED: over.', 'c ended: CLIENT_CLOSED: over.'] });
+    expect(take()).toEqual({
+      sent: [],
+      told: ['a ended: CLIENT_CLOSED: over.', 'b ended: CLIENT_CLOSED: over.', 'c ended: CLIENT_CLOSED: over.'],
+    });
     expect(watches.size).toBe(0);
   });
 });

@@ -32,6 +32,7 @@ async function start() {
 it('each gets every event once, also of a transaction, and advances with a progress notification', async () => {
   const { watches, send, expectAll } = await start();
   await send([1], 4);
+  expect(watches.map(({ zxid }) => zxid)).toEqual(watches.map(() => zxidOf(4)));
   await send([1], 5, ['/a/x', '/a/y']);
   await send([1], 6);
   await send([1], 7, []);
@@ -54,6 +55,7 @@ it('each continues on a new stream, without the events that it has', async () =>
   await send([1], 4);
   await cluster.cut();
   await cluster.reply(WATCHING);
+  expect(cluster.stream.watchedFrom).toEqual([{ epoch: 1, counter: 4 }]);
   for (const counter of [4, 5]) await send([1], counter);
   expectAll('/a/4', '/a/5');
 });

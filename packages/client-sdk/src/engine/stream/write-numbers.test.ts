@@ -113,6 +113,19 @@ describe('behind a write that was refused before it reached the log', () => {
     expect(cluster.stream.writeIds).toEqual([5, 6].map((requestId) => ({ clientId, requestId, answeredThrough: 4 })));
   });
 
+  it('resent writes pause behind one that was refused too, but less after the cluster has accepted it', async () => {
+    const { cluster, client } = await start();
+    for (let index = 0; index < 6; index++) track(client.delete(`/${index}`));
+    const [full, held] = [refused('MEMORY_FULL'), refused('OUT_OF_ORDER')];
+    await cluster.reply(full, held, full, held, full, held);
+    const sent = [cluster.stream.received.length];
+    for (const replies of [[DELETED, DELETED], [DELETED]]) {
+      await cluster.reply(...replies);
+      sent.push(cluster.stream.received.length);
+    }
+    expect(sent).toEqual([2, 4, 5]);
+  });
+
   it('the old number of a resent write is acknowledged, so that the cluster never applies it', async () => {
     const { cluster, client, clientId } = await start();
     for (const path of ['/refused', '/resent']) track(client.delete(path));

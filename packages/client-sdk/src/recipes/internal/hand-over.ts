@@ -12,9 +12,19 @@ export function handOver<T>(
   options?: HandoverOptions,
 ): Promise<T> {
   const { caller } = internalsOf(via);
-  const delayed = caller?.handover.delay(path, write, options);
-  if (caller === undefined || delayed === undefined) return write();
+  if (caller === undefined) return write();
+  const delayed = caller.handover.delay(path, write, options);
   const { delayedWrites, origins } = caller.clusterAccess.activity;
+  if (delayed === undefined) {
+    const written = write();
+    // The write waits in its stream, where `close` would drop it. A session's close follows it.
+    if (!caller.hasSession && caller.pipeline.exclusions.areNeeded) {
+      const finish = delayedWrites.begin();
+      // Returning this promise instead would delay the result by a microtask.
+      written.then(finish, finish);
+    }
+    return written;
+  }
   // If a function's release counted, the functions inside another one would wait for each other.
   const finishOwn = options?.origin === undefined ? origins?.beginOwn() : undefined;
   return delayed.finally(delayedWrites.begin()).finally(finishOwn);
