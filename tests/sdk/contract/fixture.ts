@@ -1,8 +1,10 @@
 import { AsyncLocalStorage, createHook } from 'node:async_hooks';
 import { randomUUID } from 'node:crypto';
 import { createClient, type Client, type ClientLogFields, type NodeClientOptions } from '@zkl/client-sdk';
+import { createClient as createWebClient } from '@zkl/client-sdk/web';
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { Cleanup } from '../../support/cleanup.js';
+import { Http2Proxy } from '../../support/http2-proxy.js';
 import { NEVER_MS, PATIENCE_MS, until } from '../../support/until.js';
 
 export { withResolvers } from '../../../packages/client-sdk/src/base/signals/with-resolvers.js';
@@ -10,21 +12,33 @@ export { withResolvers } from '../../../packages/client-sdk/src/base/signals/wit
 type Line = ClientLogFields & { readonly message: string };
 type Resource = { readonly _destroyed?: boolean; hasRef?(): boolean };
 
+/** With `fallback`, a proxy refuses the first stream of each client, which then uses requests. */
+export const TRANSPORTS = ['direct', 'HTTP/2', 'requests', 'fallback', 'fetch'] as const;
+export type Transport = (typeof TRANSPORTS)[number];
+
+export const hasStreams = (transport: Transport): boolean => transport === 'direct' || transport === 'HTTP/2';
+
 /** The clients of one test, which has a subtree of its own. */
 export class Fixture extends Cleanup {
   readonly lines: Line[] = [];
   readonly context = new AsyncLocalStorage<string>();
   readonly #chroot = `/${randomUUID()}`;
-  readonly #endpoints: readonly string[];
+  readonly transport: Transport;
+  #endpoints: readonly string[];
 
-  private constructor(endpoints: readonly string[]) {
+  private constructor(endpoints: readonly string[], transport: Transport) {
     super();
     this.#endpoints = endpoints;
+    this.transport = transport;
     this.add(() => this.context.disable());
   }
 
-  static async create(endpoints: readonly string[]): Promise<Fixture> {
-    const fixture = new Fixture(endpoints);
+  static async create(endpoints: readonly string[], transport: Transport = 'direct'): Promise<Fixture> {
+    const fixture = new Fixture(endpoints, transport);
+    if (transport === 'HTTP/2' || transport === 'fallback') {
+      const proxy = await Http2Proxy.start(endpoints[0]!, { forwardsStreams: transport === 'HTTP/2' });
+      fixture.#endpoints = [fixture.use(proxy).address];
+    }
     await fixture.client({ chroot: '/' }).create(fixture.#chroot);
     return fixture;
   }
@@ -33,7 +47,7 @@ export class Fixture extends Cleanup {
   client(options: Partial<NodeClientOptions> = {}, below = ''): Client {
     const write = (fields: ClientLogFields, message: string): void => void this.lines.push({ ...fields, message });
     return this.use(
-      createClient({
+      (this.transport === 'fetch' ? createWebClient : createClient)({
         endpoints: this.#endpoints,
         chroot: this.#chroot + below,
         discover: false,
@@ -41,6 +55,7 @@ export class Fixture extends Cleanup {
         sessionTimeoutMs: 2 * PATIENCE_MS,
         drainTimeoutMs: NEVER_MS,
         logger: { info: write, warn: write },
+        ...(this.transport === 'requests' && { stream: false }),
         ...options,
       }),
     );

@@ -5,7 +5,7 @@
 import type { NodeClientOptions } from '@zkl/client-sdk';
 import { expect } from 'vitest';
 import { eventually, NEVER_MS } from '../../support/until.js';
-import { withResolvers, type Fixture } from './fixture.js';
+import { hasStreams, withResolvers, type Fixture } from './fixture.js';
 import { outcomeOf, type Run } from './rules.js';
 
 /** One way in which a recipe passes work from one client to another. */
@@ -59,12 +59,8 @@ export async function checkHandover(
   { give, receive }: Handover,
   scene: Scene,
   connection: Connection,
-  options: Partial<NodeClientOptions> = {},
 ): Promise<void> {
-  const [giver, receiver] = await Promise.all([
-    connect(fixture, connection, options),
-    connect(fixture, connection, options),
-  ]);
+  const [giver, receiver] = await Promise.all([connect(fixture, connection), connect(fixture, connection)]);
   const mirror = await receiver.calls.mirror('/value');
   const [started, finished] = [withResolvers<void>(), withResolvers<void>()];
   fixture.add(finished.resolve);
@@ -93,6 +89,6 @@ export async function checkHandover(
   expect(await eventually('the handover', Promise.all([given, received]))).toEqual(['resolved', 'resolved']);
   expect(await written).toBe('resolved');
   // Without streams, a receiver does not wait for its watches, and has to read.
-  expect(seen).toMatchObject(options.stream === false ? { read: 'new' } : { watched: 'new', read: 'new' });
+  expect(seen).toMatchObject(hasStreams(fixture.transport) ? { watched: 'new', read: 'new' } : { read: 'new' });
   expect(fixture.lines.map(({ event }) => event)).not.toContain('handover_timed_out');
 }

@@ -1,6 +1,7 @@
+import { sample } from '@zkl/dev-tools/sample';
 import { afterAll, describe, it } from 'vitest';
 import { Cluster } from '../../support/cluster.js';
-import { Fixture } from './fixture.js';
+import { Fixture, hasStreams, TRANSPORTS } from './fixture.js';
 import { checkHandover, CONNECTIONS, SCENES } from './handover-rules.js';
 import { HANDOVER_TABLE } from './handover-table.js';
 
@@ -11,21 +12,25 @@ const handovers = Object.entries(HANDOVER_TABLE).flatMap(([name, cell]) =>
   typeof cell === 'string' ? [] : Object.entries(cell).map(([way, handover]) => [name, way, handover] as const),
 );
 
-/** Without streams, one recipe for each transport of a release: session, lease and plain write. */
-const unary = handovers.filter(
+/** One recipe for each way in which a release travels: session, lease and plain write. */
+const releases = handovers.filter(
   ([name, way]) => way === 'release' && ['with-lock', 'lease', 'redlock using'].includes(name),
 );
+const isNightly = sample(0, 0, 1) > 0;
 
-describe.each([
-  ...handovers.map(([name, way, handover]) => [name, way, handover, {}] as const),
-  ...unary.map(
-    ([name, way, handover]) =>
-      [name, `${way} without streams`, { ...handover, scenes: ['giver'] }, { stream: false }] as const,
-  ),
-])('%s, %s', (_name, _way, handover, options) => {
-  for (const scene of handover.scenes ?? SCENES)
-    it.concurrent.each(CONNECTIONS)(`the ${scene}'s connection for %s is delayed`, async (connection) => {
-      await using fixture = await Fixture.create(cluster.endpoints);
-      await checkHandover(fixture, handover, scene, connection, options);
-    });
+/** With fetch, a client has no connection for data or for sessions that a scene could delay. */
+const transports = isNightly ? TRANSPORTS.filter((each) => each !== 'fetch') : (['direct', 'requests'] as const);
+
+describe.each(transports)('%s', (transport) => {
+  const rows = isNightly || transport === 'direct' ? handovers : releases;
+  for (const [name, way, handover] of rows)
+    // Without streams, a receiver does not wait for its watches.
+    for (const scene of (handover.scenes ?? SCENES).filter((each) => hasStreams(transport) || each === 'giver'))
+      it.concurrent.each(CONNECTIONS)(
+        `${name}, ${way}: the ${scene}'s connection for %s is delayed`,
+        async (connection) => {
+          await using fixture = await Fixture.create(cluster.endpoints, transport);
+          await checkHandover(fixture, handover, scene, connection);
+        },
+      );
 });

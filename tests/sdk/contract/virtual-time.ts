@@ -1,11 +1,12 @@
 /** Runs clients against a server in virtual time, where a duration is a count of round trips. */
-import { Counter, type Client } from '@zkl/client-sdk';
+import { Counter, createClient, type Client, type Dial, type NodeClientOptions } from '@zkl/client-sdk';
 // The import installs the virtual clock.
 import '@zkl/testing/simulation';
 import type { Simulation } from '@zkl/testing/simulation';
 import { perform } from '../../../packages/testing/src/simulation/run.js';
 import { Scheduler } from '../../../packages/testing/src/simulation/scheduler.js';
 import { expectProgress } from '../../../packages/testing/src/simulation/watchdog.js';
+import type { FaultyLinks } from './faulty-links.js';
 
 export const ROUND_TRIP_MS = 20;
 const HANDLERS = 20;
@@ -16,6 +17,10 @@ export class Scene {
   /** The events that the clients have logged as warnings. */
   readonly warnings: string[] = [];
   readonly #sim: Simulation;
+  readonly #logger = {
+    info: () => undefined,
+    warn: ({ event }: { readonly event: string }): void => void this.warnings.push(event),
+  };
 
   constructor(sim: Simulation) {
     this.#sim = sim;
@@ -26,10 +31,17 @@ export class Scene {
   }
 
   async client(): Promise<Client> {
-    const warn = ({ event }: { readonly event: string }): void => void this.warnings.push(event);
-    const client = this.#sim.cluster.client({ sessionTimeoutMs: 10_000, logger: { info: () => undefined, warn } });
+    const client = this.#sim.cluster.client({ sessionTimeoutMs: 10_000, logger: this.#logger });
     await client.put('/connected', '');
     return client;
+  }
+
+  /** A client whose connections the test disturbs. */
+  faultyClient(links: FaultyLinks, options: Partial<NodeClientOptions>): Client {
+    const { endpoints, network } = this.#sim.cluster;
+    const party = network.addClient();
+    const connect: Dial = ({ host, port }) => links.add(network.connect(party, `${host}:${port}`));
+    return createClient({ endpoints, connect, logger: this.#logger, ...options });
   }
 
   /** From now on, the requests of all clients take this long to arrive. */
@@ -62,14 +74,14 @@ export class Scene {
   }
 }
 
-export async function inVirtualTime(use: (scene: Scene) => Promise<void>): Promise<void> {
+export async function inVirtualTime(use: (scene: Scene) => Promise<void>, seed = 1): Promise<void> {
   const scenario = (sim: Simulation): Promise<void> => {
     sim.cluster.delay(0, 1, ROUND_TRIP_MS / 2);
     sim.cluster.delay(1, 0, ROUND_TRIP_MS / 2);
     return use(new Scene(sim));
   };
   // `simulate` refuses a scenario without faults.
-  const { failure } = (await perform(scenario, {}, 1)).scheduler;
+  const { failure } = (await perform(scenario, {}, seed)).scheduler;
   if (failure !== undefined) throw failure;
 }
 
