@@ -8,8 +8,8 @@ import { existsSync } from 'node:fs';
 const repository = new URL('../../packages/dev-tools/src/fresh-program.mjs', import.meta.url);
 
 if (existsSync(repository)) {
-  const { freshProgram } = await import(repository.href);
-  await import(await freshProgram('packages/server/src/bin/zkl-server.ts'));
+  const { freshProgram, importProgram } = await import(repository.href);
+  await importProgram(await freshProgram('packages/server/src/bin/zkl-server.ts'));
 } else {
   await import('../../dist/esm/bin/zkl-server.js');
 }

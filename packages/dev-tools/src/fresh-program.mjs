@@ -4,6 +4,7 @@
  * only Node.js built-in modules and esbuild.
  */
 import { mkdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import nodeModule from 'node:module';
 import { dirname, join, relative, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 
@@ -71,7 +72,20 @@ export async function runFresh(source) {
     freshProgram('packages/server/src/bin/zkl-server.ts'),
   ]);
   process.env.ZKL_SERVER_PROGRAM ??= fileURLToPath(server);
-  await import(program);
+  await importProgram(program);
+}
+
+/**
+ * Runs a bundle with Node.js's compile cache. The cache needs no check of its permissions, because
+ * whoever can write to it can also replace the bundles beside it.
+ *
+ * @param {string} url
+ */
+export async function importProgram(url) {
+  /** @type {{ enableCompileCache?(directory: string): unknown }} Node.js 20 has no such cache. */
+  const runtime = /** @type {object} */ (nodeModule);
+  runtime.enableCompileCache?.(join(cache, 'compiled'));
+  await import(url);
 }
 
 /** @param {string} source @param {string} file @param {string} list */

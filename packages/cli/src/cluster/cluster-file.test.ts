@@ -61,6 +61,18 @@ describe('the cluster file', () => {
   });
 
   test.each([
+    [{ members: [{ ...cluster.members[0], port: '7001' }] }, 'members[0].port must be an integer from 1 to 65535'],
+    [{ tls: { caFile: 'a', certFile: 'b' } }, 'tls.keyFile must be a string'],
+    [{ folder: [] }, 'folder must be an object'],
+    [{ configFile: undefined }, 'configFile must be a string'],
+    [{ zookeeper: null }, 'zookeeper must be true'],
+    [{ constructor: 1 }, 'constructor is not a known key'],
+  ])('is refused with the field that is wrong: %j', async (change, problem) => {
+    await writeFile(join(folder, CLUSTER_FILE), JSON.stringify({ ...cluster, ...change }));
+    await expect(readClusterFile(folder)).rejects.toThrow(problem);
+  });
+
+  test.each([
     ['UTF-8 with a byte-order mark', (text: string) => Buffer.from(`\ufeff${text}`)],
     ['UTF-16 and CRLF', (text: string) => Buffer.from(`\ufeff${text.replaceAll('\n', '\r\n')}`, 'utf16le')],
   ])('is read when an editor has saved it as %s', async (_, save) => {

@@ -1,10 +1,9 @@
 import { open, readFile, rm, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
-import type { z } from 'zod';
 import { renameFile } from '../base/rename-file.js';
 import { decodeText } from '../base/decode-text.js';
 import { ClusterError } from './errors.js';
-import type * as schemas from './cluster-schema.js';
+import { checkCluster, type checkMember } from './cluster-schema.js';
 
 /** The default directory of a local cluster, and the name of the file that describes it. */
 export const CLUSTER_FOLDER = '.zkl';
@@ -29,10 +28,10 @@ export const CLUSTER_FILE = 'cluster.json';
  *   start time, or null if the server was stopped. `isJoining` marks the new servers of a resize
  *   that has not finished.
  */
-export type ClusterFile = z.infer<typeof schemas.clusterSchema>;
+export type ClusterFile = ReturnType<typeof checkCluster>;
 
 /** One entry of `members` in `cluster.json`. */
-export type ClusterFileMember = z.infer<typeof schemas.memberSchema>;
+export type ClusterFileMember = ReturnType<typeof checkMember>;
 
 /**
  * @param folder - The directory that contains `cluster.json`.
@@ -52,23 +51,21 @@ export async function readClusterFile(folder: string): Promise<ClusterFile | und
   // An editor may have saved the file as UTF-16, or with a byte-order mark.
   const text = decodeText(bytes);
   if (text === undefined) throw invalid(path, 'it is encoded in neither UTF-8 nor UTF-16', undefined);
-  const { clusterSchema, describeProblem } = await import('./cluster-schema.js');
   try {
-    return clusterSchema.parse(JSON.parse(text));
+    return checkCluster(JSON.parse(text), '');
   } catch (error) {
-    throw invalid(path, describeProblem(error), error);
+    throw invalid(path, (error as Error).message, error);
   }
 }
 
 /** Replaces the file atomically: readers see the old or the new content, even after a crash. */
 export async function writeClusterFile(folder: string, cluster: ClusterFile): Promise<void> {
   const path = join(folder, CLUSTER_FILE);
-  const { clusterSchema } = await import('./cluster-schema.js');
   const temporary = `${path}.${process.pid}.tmp`;
   try {
     const file = await open(temporary, 'w');
     try {
-      await file.writeFile(`${JSON.stringify(clusterSchema.parse(cluster), undefined, 2)}\n`);
+      await file.writeFile(`${JSON.stringify(checkCluster(cluster, ''), undefined, 2)}\n`);
       await file.sync();
     } finally {
       await file.close();

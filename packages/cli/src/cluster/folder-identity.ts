@@ -1,14 +1,13 @@
 import { realpath, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import type { z } from 'zod';
-import type { folderIdentitySchema } from './cluster-schema.js';
+import type { checkFolderIdentity } from './cluster-schema.js';
 
 /**
  * Identifies the directory in which a cluster was started. The device and inode survive a move, but
  * differ in a copy. The path is used in messages, and to recognize a directory whose device or
  * inode changed while no server was running.
  */
-export type FolderIdentity = z.infer<typeof folderIdentitySchema>;
+export type FolderIdentity = ReturnType<typeof checkFolderIdentity>;
 
 export async function identifyFolder(folder: string): Promise<FolderIdentity> {
   // The numbers may have 64 bits.
