@@ -1,5 +1,6 @@
 import { readFileSync, statSync, type Stats } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
+import { pathMistake } from '@zkl/wire';
 import { ServerError } from './server-error.js';
 import { decodeText } from './decode-text.js';
 
@@ -45,6 +46,8 @@ function checkFile(stats: Stats): void {
 }
 
 function unreadable(option: string, file: string, cause: unknown): ServerError {
+  const mistake = pathMistake(file);
+  if (mistake !== undefined) return new ServerError('CONFIGURATION', `${option} cannot be read: ${mistake}`);
   const message = cause instanceof Error ? cause.message : String(cause);
   return new ServerError('CONFIGURATION', `${option}: ${file} cannot be read: ${message}`, { cause });
 }

@@ -84,6 +84,10 @@ describe('resolveOptions', () => {
     const printable = JSON.stringify(printableOptions(resolveOptions({ peerSecret: 'correct horse battery staple' })));
     expect(printable).toContain('(secret)');
     expect(printable).not.toContain('horse');
+    const keyFile = '-----BEGIN PRIVATE KEY-----\nhorse\n-----END PRIVATE KEY-----';
+    expect(JSON.stringify(printableOptions(resolveOptions({ tls: { certFile: 'a', keyFile } })))).not.toContain(
+      'horse',
+    );
   });
 
   it('takes the port 0 for a cluster of one only', () => {

@@ -1,5 +1,6 @@
 import { hostname } from 'node:os';
 import type { ServerId } from '@zkl/consensus';
+import { pathMistake } from '@zkl/wire';
 import { mayHoldSecret } from '@zkl/wire/internal';
 import type { z } from 'zod';
 import { checkAliases, mergeAliases } from './aliases.js';
@@ -247,10 +248,10 @@ function offLoopback({ members, host, port }: ServerOptions): string[] {
 
 /**
  * Returns the options as plain data for display, with member addresses as strings and the peer
- * secret masked.
+ * secret masked. So is a key that was given in place of its path.
  */
 export function printableOptions(options: ServerOptions): Readonly<Record<string, unknown>> {
-  const { serverId, members, join, advertise, peerSecret } = options;
+  const { serverId, members, join, advertise, peerSecret, tls } = options;
   const printable: Record<string, unknown> = {
     ...options,
     serverId: serverId === 0 ? undefined : serverId,
@@ -259,6 +260,7 @@ export function printableOptions(options: ServerOptions): Readonly<Record<string
     join: join.map(formatAddress),
     advertise: advertise && formatAddress(advertise),
     peerSecret: peerSecret === undefined ? undefined : '(secret)',
+    tls: { ...tls, keyFile: pathMistake(tls.keyFile ?? '') === undefined ? tls.keyFile : '(secret)' },
   };
   for (const derived of ['ownAddress', 'isInitial', 'acceptsNewMembers']) delete printable[derived];
   return printable;

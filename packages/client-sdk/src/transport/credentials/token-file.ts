@@ -1,3 +1,4 @@
+import { pathMistake } from '@zkl/wire';
 import { badArguments, onlyKnown } from '../../base/options/validate.js';
 import { loadBuiltin } from '../connection/load-builtin.js';
 import { requireToken } from './token-source.js';
@@ -21,7 +22,8 @@ function readToken(file: string): string {
   try {
     text = loadBuiltin('node:fs').readFileSync(file, 'latin1');
   } catch (error) {
-    throw badArguments(`The token file cannot be read: ${(error as Error).message}`, 'Pass the path of a file');
+    const cause = pathMistake(file) ?? (error as Error).message;
+    throw badArguments(`The token file cannot be read: ${cause}`, 'Pass the path of a file');
   }
   // A token is ASCII, so dropping the byte order mark and zero bytes also handles UTF-16 files.
   return requireToken(

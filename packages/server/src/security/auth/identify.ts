@@ -67,7 +67,9 @@ function byToken({ policy, signed }: Trust, { encrypted, address = '' }: Origin,
   const { owners } = policy.content;
   if (token.by === 'token') {
     const name = owners.token.get(token.hash);
-    return name === undefined ? { problem: 'The bearer token matches no caller in the policy.' } : { name };
+    if (name !== undefined) return { name };
+    const cause = token.mistake === undefined ? '' : `, probably because ${token.mistake}`;
+    return { problem: `The bearer token matches no caller in the policy${cause}.` };
   }
   const untilMs = token.expiresAtMs + CLOCK_TOLERANCE_MS;
   if (Date.now() >= untilMs) return { problem: EXPIRED };
