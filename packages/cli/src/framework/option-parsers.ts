@@ -1,6 +1,6 @@
 import { isZklError, type NodeClientOptions } from '@zkl/client-sdk';
 import { parseEndpoints } from '@zkl/client-sdk/internal';
-import { readZxid } from '@zkl/server/internal/moment';
+import { readZxidMoment } from '@zkl/server/internal/moment';
 import { UsageError } from '../output/explain-error.js';
 
 /** Returns a parser for an integer in `min .. max`. The parser throws UsageError. */
@@ -23,15 +23,30 @@ export function consistency(text: string): 'linearizable' | 'local' {
   );
 }
 
-/** A zxid as this program prints it: `0x100000002`, or `1:2` (epoch:counter). @throws UsageError */
+/** A zxid that a user has typed. `mayBeClock` marks a text such as `9:30`. */
+export interface TypedZxid {
+  readonly zxid: bigint;
+  readonly mayBeClock?: true;
+}
+
+/**
+ * Parses a zxid as this program prints it: `0x100000002`, or `1:2` (epoch:counter). A command that
+ * reads or watches from there must pass it to `requirePastZxid`.
+ *
+ * @throws UsageError
+ */
+export function typedZxid(text: string): TypedZxid {
+  const read = readZxidMoment(text, Date.now());
+  if ('zxid' in read) return read;
+  const format = 'Use the format that zkl prints: 0x100000002, or 1:2 for epoch:counter.';
+  if (!read.isTime) throw new UsageError(`"${text}" is not a zxid`, format);
+  const search = "To find the zxid of a time, use `history <path> --since '10m ago'`.";
+  throw new UsageError(`"${text}" is not a zxid, but looks like a time`, `${format} ${search}`);
+}
+
+/** Like {@link typedZxid}, for a condition, which fails by itself if the zxid is wrong. */
 export function zxid(text: string): bigint {
-  const read = readZxid(text);
-  // A small decimal number is rather a version or a counter.
-  if (typeof read === 'bigint' && read < 2n ** 64n && (read >= 2n ** 32n || /[x:]/i.test(text))) return read;
-  throw new UsageError(
-    `"${text}" is not a zxid`,
-    'Use the format that zkl prints: 0x100000002, or 1:2 for epoch:counter.',
-  );
+  return typedZxid(text).zxid;
 }
 
 const unitMs: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };

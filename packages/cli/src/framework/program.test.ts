@@ -36,7 +36,7 @@ describe('a command line', () => {
     ['quota /a', 'quota', ['/a'], {}],
     ['quota set /a --count-hard 10', 'quota set', ['/a'], { countHard: 10 }],
     ['quota remove /a', 'quota remove', ['/a'], {}],
-    ['watch /a --scope subtree --from 1:2', 'watch', ['/a'], { scope: 'subtree', from: (1n << 32n) | 2n }],
+    ['watch /a --scope subtree --from 1:2', 'watch', ['/a'], { scope: 'subtree', from: { zxid: (1n << 32n) | 2n } }],
     ['txn create /b x -e ; delete -R /c', 'txn', ['create', '/b', 'x', '-e', ';', 'delete', '-R', '/c'], {}],
     ['txn check /b 1 --json', 'txn', ['check', '/b', '1'], {}],
   ])('%s', (line, name, args, values) => {
@@ -79,6 +79,16 @@ describe('a command line', () => {
     ['read --bar', "unknown option '--bar'"],
     ['get /a --consistency eventual', '"eventual" is not a consistency level'],
     ['read --at-least 3', '"3" is not a zxid'],
+    ...[
+      'watch /a --from',
+      'get /a --at',
+      'set /a --from-zxid',
+      'read --at-least',
+      'delete /a --if-mzxid',
+      'import /a --base',
+    ]
+      .flatMap((flag) => ['09:30', '1773480600000', '2026-03-14T09:30Z'].map((time) => `${flag} ${time}`))
+      .map((line) => [line, 'looks like a time']),
     ['read --at-least 4294967296:0', 'is not a zxid'],
     ['cluster start --size 0', '--size must be an integer from 1 to 15, not "0"'],
     ['cluster start --size 2.5', 'not "2.5"'],

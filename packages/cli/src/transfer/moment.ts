@@ -1,10 +1,11 @@
-/** The values of `--at` and `--since`. */
+/** The values of flags that name a moment in the past, such as `--at` and `--since`. */
 import { isZklError } from '@zkl/client-sdk';
 import { type ChangeListing, listChanges } from '@zkl/client-sdk/internal';
 import type { Until } from '@zkl/server/backup';
 import { clockProblem, readMoment } from '@zkl/server/internal/moment';
-import { counterOf, epochOf, hexZxid } from '../base/zxid.js';
+import { counterOf, epochOf, formatZxid, hexZxid } from '../base/zxid.js';
 import { callOptions, type Context } from '../framework/context.js';
+import type { TypedZxid } from '../framework/option-parsers.js';
 import { showName } from '../output/bytes.js';
 import { UsageError } from '../output/explain-error.js';
 
@@ -27,18 +28,56 @@ export function toBigint({ epoch, counter }: { readonly epoch: number; readonly 
   return (BigInt(epoch) << 32n) | BigInt(counter);
 }
 
-/** Refuses a zxid that could be a time of day, unless the cluster shows that it has that write. */
-export async function requireUnambiguous(context: Context, root: string, moment?: GivenMoment): Promise<void> {
-  if (moment?.ambiguity === undefined || !('zxid' in moment)) return;
+/**
+ * Refuses a zxid after the last write. Also refuses one that could be a time of day, unless the
+ * cluster shows that it has that write.
+ */
+export async function requirePast(context: Context, root: string, moment?: GivenMoment): Promise<void> {
+  if (moment === undefined || !('zxid' in moment)) return;
+  const { ambiguity } = moment;
   const at = toBigint(moment.zxid);
-  if (!(await hasWrite(context, root, at))) throw moment.ambiguity;
-  context.output.note(`${epochOf(at)}:${counterOf(at)} is read as the zxid ${hexZxid(at)}, not as a time of day`);
+  const present = await lastWrite(context, root, at);
+  if (ambiguity === undefined) return requireNotAfter(at, present);
+  if (!(await hasWrite(context, root, at, present))) throw ambiguity;
+  noteClock(context, at);
 }
 
-async function hasWrite(context: Context, root: string, at: bigint): Promise<boolean> {
+/** Like {@link requirePast}, for a flag that takes no time. A past `9:30` gets only a note. */
+export async function requirePastZxid(context: Context, root: string, typed?: TypedZxid): Promise<void> {
+  if (typed === undefined) return;
+  const present = await lastWrite(context, root, typed.zxid);
+  requireNotAfter(typed.zxid, present);
+  if (typed.mayBeClock && epochOf(typed.zxid) !== epochOf(present)) noteClock(context, typed.zxid);
+}
+
+/** @throws UsageError if `at` is after `last`, the zxid of the last write. */
+export function requireNotAfter(at: bigint, last: bigint): void {
+  if (at <= last) return;
+  throw new UsageError(
+    `zxid ${formatZxid(at)} is after the last write, ${formatZxid(last)}`,
+    'Check that it is a zxid of this cluster, and not a time. `history <path> -R` lists zxids and times.',
+  );
+}
+
+/**
+ * The zxid of the last write, or of an earlier one that is at least `wanted`. A local read needs no
+ * quorum, but only a linearizable one tells a lagging server from a zxid that does not exist.
+ */
+async function lastWrite(context: Context, root: string, wanted: bigint): Promise<bigint> {
+  const client = await context.connection.client();
+  const read = async (consistency: 'local' | 'linearizable'): Promise<bigint> =>
+    (await client.multiRead([{ get: root }], { consistency, ...callOptions(context) })).zxid;
+  const applied = await read('local');
+  return applied >= wanted ? applied : read('linearizable');
+}
+
+function noteClock({ output }: Context, at: bigint): void {
+  output.note(`${epochOf(at)}:${counterOf(at)} is read as the zxid ${hexZxid(at)}, not as a time of day`);
+}
+
+async function hasWrite(context: Context, root: string, at: bigint, present: bigint): Promise<boolean> {
   const client = await context.connection.client();
   const call = callOptions(context);
-  const { zxid: present } = await client.multiRead([{ get: root }], call);
   // The counters of an epoch have no gaps.
   const implies = (zxid: bigint): boolean => zxid >= at && epochOf(zxid) === epochOf(at);
   const isShown = ({ epochEnds, rememberedAfter, changes }: ChangeListing): boolean =>

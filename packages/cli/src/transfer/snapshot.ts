@@ -8,9 +8,10 @@
 import { setTimeout } from 'node:timers/promises';
 import { type CallOptions, type ChangeEvent, type Client, isZklError, type Stat, type Watch } from '@zkl/client-sdk';
 import { Inspector } from '@zkl/client-sdk/inspect';
-import { CommandError, UsageError } from '../output/explain-error.js';
+import { CommandError } from '../output/explain-error.js';
 import { countOf } from '../output/stat.js';
 import { hexZxid } from '../base/zxid.js';
+import { requireNotAfter } from './moment.js';
 import { type Entry, parentOf, toAbsolute, toRelative, type Tree } from './entry.js';
 import { sequenceOf } from './sequences.js';
 import { type Spool, spooled } from './spool.js';
@@ -58,10 +59,7 @@ export async function readSnapshot(client: Client, root: string, options: Snapsh
   const [top] = answers;
   if (top.kind === 'failed' && top.error.code !== 'NO_NODE') throw top.error;
   const zxid = at ?? now;
-  if (zxid > now) {
-    const what = `zxid ${hexZxid(zxid)} is after the last write, ${hexZxid(now)}`;
-    throw new UsageError(what, 'Check the zxid. `history <path>` lists the changes of a znode.');
-  }
+  requireNotAfter(zxid, now);
   const existed = top.kind === 'node' || (zxid < now && (await existedAt(client, root, zxid, call)));
   const notes: string[] = [];
   let lacksAttributes = false;

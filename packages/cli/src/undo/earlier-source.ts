@@ -2,7 +2,7 @@ import type { Context } from '../framework/context.js';
 import { CommandError } from '../output/explain-error.js';
 import type { Entry } from '../transfer/entry.js';
 import { refused } from '../transfer/errors.js';
-import { type GivenMoment, requireUnambiguous, toBigint } from '../transfer/moment.js';
+import { type GivenMoment, requirePast, toBigint } from '../transfer/moment.js';
 import { readSubtree, Source } from '../transfer/read-source.js';
 import { spooled } from '../transfer/spool.js';
 import { earlierZxid, reaches } from './earlier-state.js';
@@ -14,7 +14,7 @@ import { RecentChanges } from './recent-changes.js';
  * first, because it needs less memory and also works with servers before release 0.11.
  */
 export async function readEarlierSource(context: Context, root: string, until: GivenMoment): Promise<Source> {
-  await requireUnambiguous(context, root, until);
+  await requirePast(context, root, until);
   let gone: CommandError | undefined;
   try {
     if ('zxid' in until) return await Source.read(context, root, toBigint(until.zxid));

@@ -60,7 +60,8 @@ export function requireListing({ listing }: RecentChanges): ChangeListing {
 }
 
 /**
- * The zxid for `--at`, or the one just before the last part of the last operation.
+ * The zxid for `--at`, which `requirePast` has checked, or the one just before the last part
+ * of the last operation.
  *
  * @throws CommandError HISTORY_GONE, NO_CHANGE, UNIMPLEMENTED
  */
@@ -78,12 +79,7 @@ export function earlierZxid(
     throw refused('NO_CHANGE', `${root} has no change that can be undone`, 'Check the path with `history <path>`.');
   }
   if (!reaches(listing, until)) throw historyGone(`no longer has all changes of ${root} since then`, listing);
-  if ('zxid' in until) {
-    const at = toBigint(until.zxid);
-    if (at <= presentZxid) return at;
-    const what = `zxid ${formatZxid(at)} is after the last write, ${formatZxid(presentZxid)}`;
-    throw new UsageError(what, 'Check the zxid. A time needs its date and zone, such as 2026-03-14T09:30Z.');
-  }
+  if ('zxid' in until) return toBigint(until.zxid);
   const next = listing.changes.find(({ timeMs }) => timeMs > until.timeMs);
   return next === undefined ? presentZxid : next.zxid - 1n;
 }

@@ -7,7 +7,7 @@ import { showName } from '../output/bytes.js';
 import { commandLine } from '../framework/command-line.js';
 import { UsageError } from '../output/explain-error.js';
 import { refused } from '../transfer/errors.js';
-import { parseMoment, requireUnambiguous } from '../transfer/moment.js';
+import { parseMoment, requirePast } from '../transfer/moment.js';
 import { pathInBackup, readBackupSubtree } from '../transfer/read-backup.js';
 import { readSubtree, requirePath } from '../transfer/read-source.js';
 import { EXIT_DIFFERENT } from '../transfer/run-plan.js';
@@ -43,7 +43,7 @@ export async function runUndo(context: Context, root: string, options: UndoOptio
       'Take both from one line of the list in `history <path> -R`.',
     );
   if (from !== undefined && until === undefined) await requireFile(context, root, from);
-  if (from === undefined) await requireUnambiguous(context, root, until);
+  if (from === undefined) await requirePast(context, root, until);
   // Loading a backup takes long, so it comes before the present state is read.
   const backup = from === undefined ? undefined : await readBackupSubtree(from, pathInBackup(context, root), until);
   const hasLog = by !== undefined && backup !== undefined && (await stat(from!)).isDirectory();

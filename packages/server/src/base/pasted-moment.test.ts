@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { readMoment, readZxid } from './pasted-moment.js';
+import { readMoment, readZxid, readZxidMoment } from './pasted-moment.js';
 
 const timeMs = Date.UTC(2026, 2, 14, 9, 30);
 const nowMs = timeMs + 90 * 60_000;
@@ -71,6 +71,7 @@ it.each([
   ['2026-02-30T09:30Z', 'no such date'],
   ['2026-03-14T25:00Z', 'no such date'],
   ['2026-03-14T11:01Z', 'in the future'],
+  ...['1773480600417123', '1773480600417123456', '20260314093000'].map((text) => [text, 'a time in digits']),
   ['10m', '"10m ago"'],
   ['1000400000007', 'write 0x1000400000007 if it is'],
   ['10000000c', 'needs 0x'],
@@ -88,4 +89,14 @@ it('marks a zxid that could be a time of day', () => {
   expect(readMoment('3:12', nowMs)).toEqual({ zxid: 0x3_0000_000cn, mayBeClock: true });
   for (const text of ['3:7', '3:60', '24:12', '0x30000000c (3:12)'])
     expect(readMoment(text, nowMs)).toEqual({ zxid: expect.any(BigInt) as unknown });
+});
+
+it('refuses a time for a flag that takes only a zxid, but no usual zxid in decimal', () => {
+  for (const text of ['09:30', '1773480600', '1773480600000', '1773480600417123', '10m ago', '2026-03-14 09:30'])
+    expect(readZxidMoment(text, nowMs), text).toEqual({ isTime: true });
+  expect(readZxidMoment('12', nowMs)).toEqual({ isTime: false });
+  for (const epoch of [1n, 412n, 4_717n, 400_000n, 400_000_000n]) {
+    const zxid = (epoch << 32n) + 5n;
+    expect(readZxidMoment(String(zxid), nowMs)).toEqual({ zxid });
+  }
 });

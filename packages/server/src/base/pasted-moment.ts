@@ -16,6 +16,7 @@ const HEX = /^(0x[\da-f]{1,40})(?: \((\d+:\d+)\))?(?:,? (?:written |\()?\d{4}-[\
 /** As in the names of backups and snapshots. No decimal number is printed with a leading zero. */
 const PADDED_HEX = /^(?:.*-)?([\da-f]{16})\.zkl[bw]?$|^(?:\d{8}T\d{6}Z-)?(0[\da-f]{15})$/i;
 const DECIMAL = /^(\d{1,40}|\d{1,3}(?:[,_ ]\d{3}){1,12})n?$/;
+const DIGIT_DATE = /^20[2-9]\d(?:0[1-9]|1[0-2])[0-3]\d[0-2]\d(?:[0-5]\d){2}$/;
 /** Few epochs have this many writes, whereas the low 32 bits of any other number are random. */
 const USUAL_COUNTER_MAX = 2n ** 26n;
 /** A smaller number is not taken for a Unix time. */
@@ -52,6 +53,22 @@ export function readMoment(given: string | Date | bigint, nowMs: number): Pasted
   return { problem: `${times}: Z means UTC, so give a local time its offset (+01:00)` };
 }
 
+/**
+ * Like {@link readMoment}, for a flag that takes only a zxid. `isTime` says that the refused text
+ * looks like a time.
+ */
+export function readZxidMoment(
+  given: string,
+  nowMs: number,
+): Extract<PastedMoment, { zxid: bigint }> | { readonly isTime: boolean } {
+  const read = readMoment(given, nowMs);
+  if ('zxid' in read) return read;
+  const text = unwrap(given);
+  // It could be a Unix time too, but is then far beyond the last write, which the caller checks.
+  if (/^\d{13}$/.test(text) && isUsual(BigInt(text))) return { zxid: BigInt(text) };
+  return { isTime: 'timeMs' in read || isDigitTime(text, nowMs) || readTime(text, nowMs) !== undefined };
+}
+
 /** Why a text such as `9:30` is refused. */
 export function clockProblem(zxid: bigint): string {
   const time = 'give a time with its zone and date (2026-03-14T09:30Z)';
@@ -65,12 +82,20 @@ function fromText(text: string, nowMs: number): Date | bigint | Refusal | undefi
     const both = `${new Date(unixMs).toISOString()} or ${toHex(BigInt(text))}`;
     return { problem: `it could be a Unix time or a zxid: write ${both}` };
   }
+  if (isDigitTime(text, nowMs) && !isUsual(BigInt(text)))
+    return { problem: `it looks like a time in digits: ${FORMS}` };
   // zkl prints neither an epoch nor a counter with a leading zero.
   const zxid = CLOCK.test(text) && /\b0\d/.test(text) ? undefined : readZxid(text);
   // Only an imported tree has writes in epoch 0, so a small decimal number is a mistake.
   if (zxid !== undefined) return typeof zxid === 'bigint' && zxid < 2n ** 32n && DECIMAL.test(text) ? undefined : zxid;
   const time = readTime(text, nowMs);
   return typeof time === 'number' ? new Date(time) : time;
+}
+
+/** Whether the text is a Unix time in microseconds or nanoseconds, or such as `20260314093000`. */
+function isDigitTime(text: string, nowMs: number): boolean {
+  const unixMs = Number(/^(\d{13})(?:\d{3}){1,2}$/.exec(text)?.[1]);
+  return (unixMs >= UNIX_MS_MIN && unixMs <= nowMs + DAY_MS) || DIGIT_DATE.test(text);
 }
 
 /** Removes what a selection in a terminal or in JSON takes along. */

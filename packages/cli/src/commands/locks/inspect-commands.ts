@@ -1,5 +1,6 @@
 import { findDeadlocks, Inspector, type LockInfo, type SessionInfo } from '@zkl/client-sdk/inspect';
 import { conflictNote } from '@zkl/client-sdk/internal';
+import { readZxid } from '@zkl/server/internal/moment';
 import { showName } from '../../output/bytes.js';
 import { CommandError, UsageError } from '../../output/explain-error.js';
 import { formatLocks, formatSessions, formatSpan, jsonLock, jsonSession } from '../../output/session-tables.js';
@@ -9,7 +10,7 @@ import { type CommandSpec, defineCommand, type OptionSpec } from '../../framewor
 import { spellHint } from '../../framework/command-line.js';
 import type { OptionValues } from '../../framework/option-values.js';
 import { callOptions, timed, type Context } from '../../framework/context.js';
-import { integerIn, zxid } from '../../framework/option-parsers.js';
+import { integerIn } from '../../framework/option-parsers.js';
 import { answerReport } from './answer-report.js';
 import { clientsCommand, endSessionsOf, ipAddress } from './client-commands.js';
 
@@ -234,14 +235,13 @@ async function inspectorOf({ connection }: Context): Promise<Inspector> {
 }
 
 function sessionId(text: string): bigint {
-  try {
-    return zxid(text);
-  } catch {
-    throw new UsageError(
-      `"${text}" is not a session id`,
-      'Use an id that `sessions` or `locks` prints, such as 0x100000002.',
-    );
-  }
+  // The id of an imported ZooKeeper session is any 64-bit number, even one that looks like a time.
+  const id = readZxid(text);
+  if (typeof id === 'bigint' && id < 2n ** 64n && (id >= 2n ** 32n || /[x:]/i.test(text))) return id;
+  throw new UsageError(
+    `"${text}" is not a session id`,
+    'Use an id that `sessions` or `locks` prints, such as 0x100000002.',
+  );
 }
 
 function noSuchSession(id: bigint): CommandError {

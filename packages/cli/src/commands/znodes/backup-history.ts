@@ -4,7 +4,7 @@ import type { Context } from '../../framework/context.js';
 import { jsonValue, showName, showValue } from '../../output/bytes.js';
 import { countOf } from '../../output/stat.js';
 import { isBelow, toAbsolute, toRelative } from '../../transfer/entry.js';
-import { parseMoment, toBigint } from '../../transfer/moment.js';
+import { type GivenMoment, parseMoment, requireNotAfter, toBigint } from '../../transfer/moment.js';
 import { describeMoment, pathInBackup, readerOf, subtreeOf, znodesOf } from '../../transfer/read-backup.js';
 import { requirePath } from '../../transfer/read-source.js';
 import { showNotes } from '../../transfer/report.js';
@@ -34,6 +34,13 @@ interface Line {
   readonly data: Uint8Array | null;
 }
 
+/** A zxid that could be a time of day is accepted only if the directory has that write. */
+async function readSince(reader: Awaited<ReturnType<typeof readerOf>>, text: string): Promise<GivenMoment> {
+  const since = parseMoment('--since', text);
+  if (since.ambiguity !== undefined) await reader.load(since);
+  return since;
+}
+
 /** Prints the changes at a path that the log in a directory has, oldest first. */
 export async function showBackupHistory(
   context: Context,
@@ -44,8 +51,7 @@ export async function showBackupHistory(
   requirePath(path);
   const stored = pathInBackup(context, path);
   const reader = await readerOf(options.from);
-  const since = options.since === undefined ? undefined : parseMoment('--since', options.since);
-  if (since?.ambiguity !== undefined) await reader.load(since);
+  const since = options.since === undefined ? undefined : await readSince(reader, options.since);
   const counts = { changes: 0, gaps: 0 };
   /** Each znode's last version before the range that is shown. */
   const earlier = new Map<string, Line>();
@@ -97,6 +103,7 @@ export async function showBackupHistory(
       showGap(context, after, through);
     },
   });
+  if (since !== undefined && 'zxid' in since) requireNotAfter(toBigint(since.zxid), toBigint(to.zxid));
   showEarlier();
   showNotes(output, warnings);
   const range = { rememberedAfter: hexZxid(toBigint(from.zxid)), zxid: hexZxid(toBigint(to.zxid)) };

@@ -4,7 +4,7 @@ import { formatZxid, hexZxid } from '../../base/zxid.js';
 import { callOptions, type Context } from '../../framework/context.js';
 import { countOf } from '../../output/stat.js';
 import { isBelow, parentOf, toAbsolute } from '../../transfer/entry.js';
-import { parseMoment, requireUnambiguous, toBigint } from '../../transfer/moment.js';
+import { parseMoment, requirePast, toBigint } from '../../transfer/moment.js';
 import { readSubtree, requirePath } from '../../transfer/read-source.js';
 import { showNotes } from '../../transfer/report.js';
 import type { Activity } from '../../undo/activities.js';
@@ -29,7 +29,7 @@ export async function showRecentChanges(
   const { limit = LIMIT_DEFAULT, recursive } = options;
   requirePath(path);
   const since = options.since === undefined ? undefined : parseMoment('--since', options.since);
-  await requireUnambiguous(context, path, since);
+  await requirePast(context, path, since);
   using present = await readSubtree(context, path, { withAttributes: true });
   const recent = await RecentChanges.read(context, present, (each) => since !== undefined && reaches(each, since));
   const listing = requireListing(recent);

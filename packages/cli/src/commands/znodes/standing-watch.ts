@@ -10,6 +10,8 @@ export interface WatchRequest {
   readonly path: string;
   readonly scope: NonNullable<WatchOptions['scope']>;
   readonly from: bigint | undefined;
+  /** Rejects if `from` is after the last write, for which a watch would wait in silence. */
+  readonly checkFrom?: () => Promise<void>;
   readonly data: boolean;
   /** Stop after this many changes. */
   readonly count: number | undefined;
@@ -67,9 +69,10 @@ const ENDS_A_WATCH: ReadonlySet<string> = new Set(['TOO_MANY_WATCHES', 'CREDENTI
  *
  * @returns Whether it has printed that the watch is established, as it does after a delay.
  */
-export async function untilStanding(watch: Watch, path: string, output: Output): Promise<boolean> {
+export async function untilStanding(watch: Watch, { path, checkFrom }: WatchRequest, output: Output): Promise<boolean> {
   for (let isTold = false; ; isTold = true) {
     try {
+      await checkFrom?.();
       await watch.ready();
       if (isTold) output.note(output.style.quiet(`watching ${showName(path)}`));
       return isTold;

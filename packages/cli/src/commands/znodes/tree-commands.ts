@@ -9,6 +9,7 @@ import { createMode, modeOptions } from '../../framework/create-mode.js';
 import { fromFile, readData } from './data-input.js';
 import * as parsers from '../../framework/option-parsers.js';
 import { keepUntilInterrupted, sessionTimeoutOption, useSession } from '../../framework/own-session.js';
+import { requirePastZxid } from '../../transfer/moment.js';
 import { attribution, readOptions, toReadOptions } from './register-commands.js';
 import { showChanges } from './watch-commands.js';
 
@@ -52,15 +53,16 @@ export const treeCommands: readonly CommandSpec[] = [
       ...readOptions,
       { flags: '--raw', summary: 'print the bytes of the data and nothing else' },
       { flags: '-w, --watch', summary: 'then print every change, with its data' },
-      { flags: '--at <zxid>', summary: 'show the znode as of this zxid', parse: parsers.zxid },
+      { flags: '--at <zxid>', summary: 'show the znode as of this zxid', parse: parsers.typedZxid },
     ],
     run: async (context, [path = ''], options) => {
-      const at = options.at;
+      const at = options.at?.zxid;
       if (at !== undefined && options.watch === true)
         throw new UsageError(
           '--at and --watch cannot be combined',
           'To see the changes after a zxid, use `watch --from`.',
         );
+      await requirePastZxid(context, path, options.at);
       const client = await context.connection.client();
       const read = toReadOptions(options);
       const { result, elapsedMs } = await timed(() => client.get(path, { ...read, at, ...callOptions(context) }));
@@ -184,14 +186,19 @@ export const treeCommands: readonly CommandSpec[] = [
     options: [
       ...conditionOptions,
       fromFile,
-      { flags: '--from-zxid <zxid>', summary: 'restore the data that the znode had at this zxid', parse: parsers.zxid },
+      {
+        flags: '--from-zxid <zxid>',
+        summary: 'restore the data that the znode had at this zxid',
+        parse: parsers.typedZxid,
+      },
     ],
     run: async (context, [path = '', word], options) => {
       const given = await readData(context, path, word, options);
-      const at = options.fromZxid;
+      const at = options.fromZxid?.zxid;
       if (given === undefined && at === undefined) throw missingData();
       if (given !== undefined && at !== undefined)
         throw new UsageError('the data is given twice', 'Pass either the data or --from-zxid.');
+      await requirePastZxid(context, path, options.fromZxid);
       const client = await context.connection.client();
       const data = given ?? (await client.get(path, { at, ...callOptions(context) })).data;
       const call = { ...toCondition(options), ...callOptions(context) };

@@ -8,7 +8,8 @@ import type { Style } from '../../output/style.js';
 import { counterOf, epochOf, formatZxid, hexZxid } from '../../base/zxid.js';
 import { type CommandSpec, defineCommand } from '../../framework/command.js';
 import type { Context } from '../../framework/context.js';
-import { integerIn, zxid } from '../../framework/option-parsers.js';
+import { integerIn, typedZxid } from '../../framework/option-parsers.js';
+import { requirePastZxid } from '../../transfer/moment.js';
 import { untilStanding, type WatchRequest, workWithWatch } from './standing-watch.js';
 import { runOnChanges } from './watch-runs.js';
 
@@ -48,7 +49,7 @@ export const watchCommand: CommandSpec = defineCommand({
       summary: 'node (default), children, or subtree',
       parse: scope,
     },
-    { flags: '--from <zxid>', summary: 'start after this zxid (default: from now on)', parse: zxid },
+    { flags: '--from <zxid>', summary: 'start after this zxid (default: from now on)', parse: typedZxid },
     { flags: '--data', summary: 'also print the new data' },
     {
       flags: '--count <n>',
@@ -61,7 +62,8 @@ export const watchCommand: CommandSpec = defineCommand({
     const request: WatchRequest = {
       path,
       scope: options.scope ?? 'node',
-      from: options.from,
+      from: options.from?.zxid,
+      checkFrom: () => requirePastZxid(context, path, options.from),
       data: options.data === true,
       count: options.count,
     };
@@ -96,16 +98,17 @@ export async function showChanges(context: Context, title: string, request: Watc
 
 async function follow(
   client: Client,
-  { path, scope: wanted, from, data, count }: WatchRequest,
+  request: WatchRequest,
   output: Output,
   signal: AbortSignal,
   onReady: (wasAnnounced: boolean) => void,
 ): Promise<void> {
+  const { path, scope: wanted, from, data, count } = request;
   const watch = client.watch(path, { scope: wanted, from, data, signal });
   try {
     // Create the iterator first: a watch that has a consumer keeps retrying while no server is up.
     const events = watch[Symbol.asyncIterator]();
-    onReady(await untilStanding(watch, path, output));
+    onReady(await untilStanding(watch, request, output));
     let seen = 0;
     for await (const event of { [Symbol.asyncIterator]: () => events }) {
       showEvent(output, event, data);
@@ -114,6 +117,8 @@ async function follow(
   } catch (error) {
     // Being stopped is the normal way for a watch to finish.
     if (!signal.aborted) throw error;
+  } finally {
+    watch.close();
   }
 }
 

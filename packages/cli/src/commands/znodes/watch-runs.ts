@@ -43,11 +43,13 @@ export async function runOnChanges(
   // Without `from`, request the current state first. That snapshot triggers the first run.
   const watch = client.watch(path, { scope, from, snapshot: from === undefined, data: isNode, stat: isNode, signal });
   const changes = new DueChanges(watch, path, signal);
-  const ready = untilStanding(watch, path, output).then(onReady);
+  const ready = untilStanding(watch, request, output).then(onReady);
   // If the watch fails, `changes.next()` throws the same error.
   ready.catch(() => undefined);
   let [seen, code] = [0, EXIT_OK];
   try {
+    // The watch itself does not fail if `from` is refused.
+    if (from !== undefined) await ready;
     while (seen < count) {
       const run = await changes.next();
       if (run === undefined) break;
