@@ -39,23 +39,26 @@ describe.skipIf(process.platform === 'win32')('a pasted hint', () => {
   });
   afterAll(() => cleanup[Symbol.asyncDispose]());
 
-  async function run(shell: string, line: string): Promise<string> {
-    const running = promisify(execFile)(shell, [...(shell === 'pwsh' ? ['-NoProfile'] : []), '-c', line], { cwd, env });
+  async function run(shell: string, line: string, from = cwd): Promise<string> {
+    const running = promisify(execFile)(shell, [...(shell === 'pwsh' ? ['-NoProfile'] : []), '-c', line], {
+      cwd: from,
+      env,
+    });
     running.child.stdin!.end();
     const { stdout, stderr } = await running;
     return stdout + stderr;
   }
 
   /** Deletes a subtree below `top`, and restores it with the command that `history` prints. */
-  async function undoByHint(shell: string, start: string, top: string, name: string): Promise<void> {
+  async function undoByHint(shell: string, start: string, top: string, name: string, from = cwd): Promise<void> {
     await client.put(`${top}/${name}/a`, 'kept');
     await client.deleteRecursive(`${top}/${name}`);
     const variable = shell === 'pwsh' ? `$env:ZKL_ENDPOINTS='${endpoints}';` : `ZKL_ENDPOINTS=${endpoints}`;
     const path = `${top}/${name}`;
     const quoted = shell === 'pwsh' ? path.replace(/['\u2019]/g, '$&$&') : path.replaceAll("'", "'\\''");
-    const printed = await run(shell, `${start.includes('prod') ? '' : variable} ${start} history '${quoted}'`);
+    const printed = await run(shell, `${start.includes('prod') ? '' : variable} ${start} history '${quoted}'`, from);
     const [, hint] = /`([^`]* undo .*)`/.exec(printed) ?? expect.fail(printed);
-    await run(shell, hint!);
+    await run(shell, hint!, from);
     expect((await client.get(`${path}/a`)).text()).toBe('kept');
   }
 
@@ -67,10 +70,41 @@ describe.skipIf(process.platform === 'win32')('a pasted hint', () => {
     'pnpm prod',
     'yarn zkl',
     'bun run zkl',
+    'node node_modules/zkl.js',
+    ...(process.allowedNodeEnvironmentFlags.has('--experimental-strip-types') ? ['node --run prod --'] : []),
   ])('reaches the cluster of an inline variable after `%s`', async (start, { skip }) => {
     const [program = ''] = start.split(' ');
     skip(!program.startsWith('.') && !has(program));
     await undoByHint('sh', start, `/${start.replace(/\W/g, '')}`, "it's $a");
+  });
+
+  test.for([
+    'npm run prod --prefix % --',
+    'npx --no-install --prefix % zkl',
+    'pnpm -C % exec zkl',
+    'yarn --cwd % zkl',
+    'bun run --cwd % zkl',
+  ])('finds zkl outside the project after `%s`', async (start, { skip }) => {
+    skip(!has(start.split(' ')[0]!));
+    await undoByHint(
+      'sh',
+      start.replace('%', cwd),
+      `/${start.replace(/\W/g, '')}`,
+      'a',
+      await temporaryDirectory(cleanup),
+    );
+  });
+
+  test.for([
+    ['pwsh', './zkl.ps1 lock /l --', "./zkl.ps1 lock /l '--'"],
+    ['yarn', 'yarn zkl lock /l --', 'yarn zkl -- lock /l --'],
+  ])('gives a job its options, which %s has passed to zkl', async ([program = '', dropped, kept], { skip }) => {
+    skip(!has(program));
+    await writeFile(join(cwd, 'zkl.ps1'), '& node node_modules/zkl.js $args');
+    const [shell, variable] =
+      program === 'pwsh' ? [program, `$env:ZKL_ENDPOINTS='${endpoints}';`] : ['sh', `ZKL_ENDPOINTS=${endpoints}`];
+    expect(await run(shell, `${variable} ${dropped} node --version`)).toContain('no -- comes before it');
+    expect(await run(shell, `${variable} ${kept} node -p 6+36`)).toMatch(/^42$/m);
   });
 
   test.skipIf(!has('pwsh')).for(["it's, a\\b", '$a "b" `c', "'$a\u2019\u201d\u200b"])(

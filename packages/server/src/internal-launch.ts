@@ -3,4 +3,13 @@ export { nudgeThreadPool } from '@zkl/log-store/internal';
 export { DEVELOPMENT_VARIABLE } from './base/development-variable.js';
 export { enableCompileCache } from './base/compile-cache.js';
 export { SERVER_NODE_FLAGS } from './base/node-flags.js';
-export { hasLeftDirectory, mayBePowerShell, pasteable, pasteableForScripts, RUNNERS } from './base/pasteable.js';
+export {
+  dropsDashes,
+  hasLeftDirectory,
+  isOutsideProject,
+  mayBePowerShell,
+  pasteable,
+  pasteableForScripts,
+  RUNNERS,
+} from './base/pasteable.js';
+export { unreadInput } from './base/unread-input.js';

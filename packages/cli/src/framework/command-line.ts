@@ -3,11 +3,13 @@ import { resolve } from 'node:path';
 import { shellWord } from '@zkl/client-sdk/internal';
 import {
   hasLeftDirectory,
+  isOutsideProject,
   mayBePowerShell,
   pasteable,
   pasteableForScripts,
   RUNNERS,
 } from '@zkl/server/internal/launch';
+import { CLUSTER_FOLDER } from '../cluster/cluster-file.js';
 import { ACCESS_FILES } from './access.js';
 import type { Context, Flag, Settings } from './context.js';
 import { forPowerShell } from './powershell-words.js';
@@ -52,9 +54,9 @@ export function commandLine(context: Context, words: readonly string[]): string 
 
 /** Drops what `spellCommand` has added, so that the command also works in zkl's shell. */
 export function withoutSpelling(words: readonly string[], settings: Settings): readonly string[] {
-  const at = words.findIndex((word) => /(?:^|[\\/])zkl$/.test(word));
+  const at = words.findIndex((word) => /(?:^|[\\/])zkl(?:\.js)?$/.test(word));
   const before = words.slice(0, at).join(' ');
-  const runners = words[at] === 'zkl' ? ['', 'npx', ...RUNNERS.values()] : ['', '&'];
+  const runners = words[at] === 'zkl' ? ['', 'npx', ...RUNNERS.values()] : ['', '&', 'node'];
   if (at < 0 || !runners.includes(before)) return words;
   const flags = flagsOf(settings);
   let end = words.length;
@@ -73,13 +75,15 @@ function withFlags(command: string, flags: readonly Flag[]): string {
 }
 
 /** The flags that choose the same cluster and credentials in the user's shell. */
-function flagsOf({ clusterFlags = [], variableFlags = [], endpoints = [], access }: Settings): Flag[] {
+function flagsOf({ clusterFlags = [], variableFlags = [], endpoints = [], folder, access }: Settings): Flag[] {
   // A secret that was mistaken for a file name or written into an address must not be printed.
   const isPrintable = (): boolean =>
     endpoints.every((endpoint) => !endpoint.includes('@')) &&
     ACCESS_FILES.flatMap(({ key }) => access?.[key] ?? []).every((file) => existsSync(file));
-  return [...clusterFlags, ...(variableFlags.length > 0 && isPrintable() ? variableFlags : [])].map(([name, value]) => [
-    name,
-    name !== '--endpoints' && hasLeftDirectory() ? resolve(value) : value,
-  ]);
+  // From the user's directory, zkl would find another local cluster, or none.
+  const isHidden = endpoints.length === 0 && folder === undefined && isOutsideProject() && existsSync(CLUSTER_FOLDER);
+  const folderFlags: Flag[] = isHidden ? [['--data-dir', CLUSTER_FOLDER]] : [];
+  return [...clusterFlags, ...folderFlags, ...(variableFlags.length > 0 && isPrintable() ? variableFlags : [])].map(
+    ([name, value]) => [name, name !== '--endpoints' && hasLeftDirectory() ? resolve(value) : value],
+  );
 }

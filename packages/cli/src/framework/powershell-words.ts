@@ -4,10 +4,10 @@ const PART = /"\$\(printf '([\\\d]+)'\)"|'([^']*)'|\\(.)/g;
 
 /**
  * Rewrites the words of a POSIX command line that PowerShell would misread. It takes a comma for a
- * list, a leading @ for a variable, and a backslash for an ordinary character.
+ * list, a leading @ for a variable, and a backslash for an ordinary character, and it drops `--`.
  */
 export function forPowerShell(line: string): string {
-  return line.replace(WORD, (word) => (/['\\,]|^@/.test(word) ? quote(unquote(word)) : word));
+  return line.replace(WORD, (word) => (/['\\,]|^@|^--$/.test(word) ? quote(unquote(word)) : word));
 }
 
 function unquote(word: string): string {

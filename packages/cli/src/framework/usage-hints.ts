@@ -1,3 +1,4 @@
+import { mayBePowerShell } from '@zkl/server/internal/launch';
 import type { CommanderError } from 'commander';
 import { UsageError } from '../output/explain-error.js';
 import type { CommandSpec } from './command.js';
@@ -40,7 +41,8 @@ export function toUsageError(
   const message = error.message.replace(/^error: /, '').replace(/\n/g, ' ');
   const what = error.code === 'commander.excessArguments' ? '...' : /^unknown option '(.+)'/s.exec(message)?.[1];
   if (what !== undefined && what !== '...' && mayBeData(command, what)) {
-    const hint = 'If it is the data, put -- before it, or use --from-file, which also hides it from other users.';
+    const dashes = mayBePowerShell() ? "'--', with the quotes," : '--';
+    const hint = `If it is the data, put ${dashes} before it, or use --from-file, which also hides it from other users.`;
     return new UsageError('an argument starts with a dash, but is not an option', `${hint} ${help}`);
   }
   const hint = HINTS.find(([mistake]) => mistake.test(`${command} ${what}`))?.[1] ?? subcommandHint(table, message);

@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
@@ -34,7 +34,7 @@ it.each([{}, startedBy('zkl-tools'), startedBy('node tools/bootstrap.mjs test'),
 );
 
 describe('with installed programs', () => {
-  const root = mkdtempSync(join(tmpdir(), 'zkl-hints-'));
+  const root = realpathSync(mkdtempSync(join(tmpdir(), 'zkl-hints-')));
   afterAll(() => rmSync(root, { recursive: true }));
   const install = (directory: string): string => {
     mkdirSync(join(root, directory), { recursive: true });
@@ -45,6 +45,8 @@ describe('with installed programs', () => {
   const link = join(local, 'zkl');
   const under = (manager: string, ...path: string[]): NodeJS.ProcessEnv => ({
     ...startedBy('ZKL_ENDPOINTS=a:1 zkl', `${manager}/1.0.0 npm/?`),
+    npm_lifecycle_event: 'bunx',
+    INIT_CWD: root,
     PATH: path.join(delimiter),
   });
 
@@ -59,6 +61,24 @@ describe('with installed programs', () => {
     expect(pasteable(hint, under(manager, local), link)).toBe(hint);
     expect(pasteable('`zkl ls`', under(manager, root, global), join(global, 'zkl'))).toBe('`zkl ls`');
     expect(pasteableForScripts('`zkl ls`', under(manager, local))).toBe('`zkl ls`');
+  });
+
+  it.skipIf(process.platform === 'win32').each([
+    ['node --run', { NODE_RUN_SCRIPT_NAME: 'zkl', PATH: local }],
+    ['npm --prefix', { ...startedBy('zkl'), PATH: local, INIT_CWD: '/' }],
+    ['yarn --cwd', { ...under('yarn', local), INIT_CWD: '/' }],
+    ['pnpm --dir', { npm_config_user_agent: 'pnpm/10.0.0', PATH: local, PWD: '/' }],
+    ['a script of Bun', { ...startedBy('zkl', 'bun/1.3.0'), PATH: local }],
+  ])('uses the path after %s, which the shell may have run from anywhere', (_, environment) => {
+    expect(pasteable('`zkl ls`', environment, link)).toBe(`\`${link} ls\``);
+  });
+
+  it.skipIf(process.platform === 'win32')('runs the script with node if no link is named zkl', () => {
+    const [script, alias] = [join(global, 'zkl.js'), join(root, 'z')];
+    writeFileSync(script, '');
+    symlinkSync(script, alias);
+    for (const started of [script, alias])
+      expect(pasteable('`zkl ls`, `zkl-server run`', {}, started)).toBe(`\`node ${script} ls\`, \`zkl-server run\``);
   });
 
   it.skipIf(process.platform === 'win32')('uses the path of a program that is not on the PATH', () => {

@@ -53,6 +53,7 @@ export const lockCommand: CommandSpec = defineCommand({
     'lock /locks/report',
   ],
   argTypes: ['znode', 'program'],
+  input: (args) => (args.length > 1 ? 'read' : undefined),
   options: lockOptions,
   run: async (given, [path = '', ...command], options) => {
     const context = applyQuiet(given, options);

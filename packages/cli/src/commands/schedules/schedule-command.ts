@@ -69,6 +69,7 @@ export const scheduleCommand: CommandSpec = defineCommand({
     'schedule report --cron @daily --time-zone Europe/Berlin -- ./report.sh',
   ],
   argTypes: ['text', 'program'],
+  input: () => 'read',
   options: scheduleOptions,
   run: async (given, [name = '', ...words], options) => {
     const context = applyQuiet(given, options);

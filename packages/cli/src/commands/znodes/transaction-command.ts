@@ -44,6 +44,7 @@ export const transactionCommand: CommandSpec = defineCommand({
   ],
   argTypes: ['statement'],
   isWrite: true,
+  input: (args) => (args.length === 0 ? 'read' : undefined),
   takesAnyWord: true,
   options: [sessionTimeoutOption],
   run: async (context, args, options) => {

@@ -118,6 +118,7 @@ export const treeCommands: readonly CommandSpec[] = [
     ],
     argTypes: ['znode'],
     isWrite: true,
+    input: ([, word], { fromFile: file }) => (word === undefined && file === undefined ? 'expected' : undefined),
     options: [
       ...modeOptions,
       { flags: '-p, --parents', summary: 'also create the missing parents, as persistent znodes without data' },
