@@ -52,7 +52,7 @@ export class ReleaseTimeout {
   #pause(): void {
     if (this.#running === undefined) return;
     clearTimeout(this.#running.timer);
-    this.#leftMs -= performance.now() - this.#running.sinceMs;
+    this.#leftMs = Math.max(0, this.#leftMs - (performance.now() - this.#running.sinceMs));
     this.#running = undefined;
   }
 }
