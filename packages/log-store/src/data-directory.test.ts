@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync } from 'node:fs';
-import fsp, { chmod, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import fsp, { chmod, cp, mkdir, mkdtemp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -260,6 +260,52 @@ describe('openDataFolder', () => {
     await writeFile(join(directory, 'meta.tmp'), 'half');
     const store = await openDataFolder(directory, self);
     expect((await store.open()).damage).toBeUndefined();
+    await store.close();
+  });
+});
+
+describe('findMissingFiles', { tags: 'posix' }, () => {
+  const replaceByCopy = async () => {
+    await rename(directory, `${directory}-old`);
+    await cp(`${directory}-old`, directory, { recursive: true, filter: (path) => !path.includes('lock') });
+  };
+  const removeFirst = async (pattern: RegExp) =>
+    rm(
+      join(
+        directory,
+        (await readdir(directory)).sort().find((name) => pattern.test(name))!,
+      ),
+    );
+
+  it.each<[string, () => Promise<unknown>]>([
+    ['has been deleted', () => rm(directory, { recursive: true })],
+    ['has been emptied', () => rm(directory, { recursive: true }).then(() => mkdir(directory))],
+    ['has been replaced', replaceByCopy],
+    ['has lost its file log', () => removeFirst(/^log/)],
+    ['has lost its file snap', () => removeFirst(/^snap/)],
+  ])('reports a directory that %s', async (words, accident) => {
+    const store = await openDataFolder(directory, self);
+    await store.open();
+    await store.saveSnapshot(await store.append([new Uint8Array(1)]), []);
+    expect(await store.findMissingFiles()).toBeUndefined();
+    await accident();
+    expect(await store.findMissingFiles()).toContain(words);
+    await store.close();
+  });
+
+  it('is quiet while segments and snapshots come and go, and once a directory is back', async () => {
+    const store = await openDataFolder(directory, { ...self, logRetainedBytes: 0 });
+    await store.open();
+    for (let round = 0; round < 5; round++) {
+      const saved = store.append([new Uint8Array(5_000)]).then((zxid) => store.saveSnapshot(zxid, []));
+      let isSaved = false;
+      void saved.finally(() => (isSaved = true));
+      do expect(await store.findMissingFiles()).toBeUndefined();
+      while (!(await Promise.resolve(isSaved)));
+    }
+    await rename(directory, `${directory}-old`);
+    await rename(`${directory}-old`, directory);
+    expect(await store.findMissingFiles()).toBeUndefined();
     await store.close();
   });
 });

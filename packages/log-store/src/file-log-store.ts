@@ -34,7 +34,7 @@ import { hasForeignRecord } from './log/record.js';
 import { DamageMarker } from './directory/damage-marker.js';
 import { EntryCache } from './log/entry-cache.js';
 import { EpochMarks } from './log/epoch-marks.js';
-import { diskError, invariant, isDiskFull, LogStoreError, refuse } from './base/errors.js';
+import { diskError, invariant, isDiskFull, isStoreFailure, LogStoreError, refuse } from './base/errors.js';
 import { DirectoryFormat } from './directory/directory-format.js';
 import { FORMAT_OF_MEMBERS } from './base/format.js';
 import { HardStateFile } from './directory/hard-state-file.js';
@@ -44,6 +44,7 @@ import { LogWriter, type WritePlan } from './log/log-writer.js';
 import { Mutex } from './base/mutex.js';
 import { isNodeDisk } from './disk/node-disk.js';
 import { nudgeThreadPool } from './disk/nudge-thread-pool.js';
+import { describeMissingFiles, fingerprintOf } from './directory/missing-files.js';
 import { Notes } from './directory/notes-file.js';
 import { type FileLogStoreOptions, settingsOf, type StoreSettings } from './options.js';
 import { recoverDirectory, type Recovery } from './directory/recovery.js';
@@ -81,7 +82,8 @@ interface Parts {
  * Errors: a `write` that needs a new segment on a full disk rejects with DISK_FULL before anything
  * is written, and may be retried. Truncations and hard state updates still succeed then. Every
  * other disk error is DISK_FAILED, after which the store accepts no more writes: it is unknown what
- * reached the disk, and a retry could report success for data that was lost.
+ * reached the disk, and a retry could report success for data that was lost. The same
+ * holds after TOO_MANY_OPEN_FILES.
  */
 export class FileLogStore implements LogStore {
   readonly storesMemberLists: boolean = true;
@@ -98,6 +100,8 @@ export class FileLogStore implements LogStore {
   readonly #snapshotWrites = new SnapshotWrites();
   #nudging: Disposable | undefined;
   #parts: Parts | undefined;
+  /** Set once a store on a real disk is open. */
+  #fingerprint: string | undefined;
   #opening: Promise<RecoveredLog> | undefined;
   #closing: Promise<void> | undefined;
   #failure: Error | undefined;
@@ -159,6 +163,7 @@ export class FileLogStore implements LogStore {
     const unreadable = await this.#notes.open();
     if (unreadable !== undefined) onNotice(unreadable);
     await this.#format.open();
+    if (isNodeDisk(disk)) this.#fingerprint = await fingerprintOf(directory);
     return this.#report(scan, recovery);
   }
 
@@ -522,6 +527,21 @@ export class FileLogStore implements LogStore {
     // the epoch's whole history.
   }
 
+  /**
+   * Writes to an open file succeed even after it has been deleted or unmounted. This resolves with
+   * a sentence that says so, or with undefined if the next start would find the store's files.
+   * It rejects if the directory cannot be read for another reason.
+   */
+  async findMissingFiles(): Promise<string | undefined> {
+    const fingerprint = this.#fingerprint;
+    if (fingerprint === undefined) return undefined;
+    return this.#files.run(async () => {
+      if (this.#closed) return undefined;
+      const paths = [...this.#segments, ...this.#parts!.snapshots.all].map(({ path }) => path);
+      return describeMissingFiles(this.#settings.folder, fingerprint, paths);
+    });
+  }
+
   get failure(): Error | undefined {
     return this.#failure;
   }
@@ -627,12 +647,12 @@ export class FileLogStore implements LogStore {
     }
   }
 
-  /** Rethrows any error of `work`. After DISK_FAILED, the store also rejects all later writes. */
+  /** Rethrows any error of `work`. After a store failure, it also rejects all later writes. */
   async #failOnDiskError<T>(work: Promise<T>): Promise<T> {
     try {
       return await work;
     } catch (error) {
-      if (error instanceof LogStoreError && error.code === 'DISK_FAILED') this.#failure ??= error;
+      if (isStoreFailure(error)) this.#failure ??= error;
       throw error;
     }
   }

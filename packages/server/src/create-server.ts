@@ -41,7 +41,8 @@ export interface CreateServerOptions extends ServerOptionsInput {
  *
  * @throws {@link ServerError} CONFIGURATION (an {@link OptionError} that lists every invalid
  *   option), PORT_IN_USE, ADDRESS_NOT_AVAILABLE, DATA_FOLDER_IN_USE, DATA_FOLDER_FOREIGN,
- *   DATA_FOLDER_UNUSABLE, DISK or DAMAGE. Nothing is left running after an error.
+ *   DATA_FOLDER_UNUSABLE, DISK, DAMAGE or TOO_MANY_OPEN_FILES. Nothing is left running after an
+ *   error.
  */
 export async function createServer(options: OrHostname<CreateServerOptions>): Promise<ZklServer> {
   checkSetupArguments('createServer(options)', options, arguments[1]);

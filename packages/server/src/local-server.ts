@@ -254,7 +254,7 @@ export class LocalServer implements ServerBackend {
       onHttp: (request, response) => parts().api.handleHttp(request, response),
       onHttp2Stream: (stream, headers) => parts().api.handleStream(stream, headers),
       direct: (portLimits) => new DirectPort(direct, portLimits),
-      onPeer: (socket, head) => parts().replica.transport.accept(socket, head),
+      onPeer: (socket, head, onAuthenticated) => parts().replica.transport.accept(socket, head, onAuthenticated),
       onZooKeeper: (socket, head) => parts().api.zookeeper.accept(socket, head),
       tls: this.#tls,
       onRefused: (reason, address, lacksMemory) => {

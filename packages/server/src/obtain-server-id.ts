@@ -84,7 +84,7 @@ async function join(joining: Joining, files: WatchedFiles): Promise<ServerId> {
       listen: dependencies.listen,
       tls,
       onHttp: (_request, response) => void response.writeHead(503).end(),
-      onPeer: (socket, head) => transport.accept(socket, head),
+      onPeer: (socket, head, onAuthenticated) => transport.accept(socket, head, onAuthenticated),
     });
   const stopping = new AbortController();
   dependencies.onAddressWait?.(async () => stopping.abort());

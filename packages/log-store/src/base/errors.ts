@@ -1,7 +1,7 @@
 import { ARGUMENT_REFUSED } from '@zkl/consensus/internal';
 
 /** The category of an error, which determines the server's exit code. */
-export type LogStoreErrorKind = 'configuration' | 'disk' | 'damage' | 'input';
+export type LogStoreErrorKind = 'configuration' | 'disk' | 'damage' | 'input' | 'resources';
 
 const KINDS = {
   /** A running process, possibly this one, has the data directory open. */
@@ -30,6 +30,11 @@ const KINDS = {
    * retried and the store accepts no more writes.
    */
   DISK_FAILED: 'disk',
+  /**
+   * The process or the system has no file descriptor left. An operation may have been interrupted,
+   * so the consequences are those of DISK_FAILED.
+   */
+  TOO_MANY_OPEN_FILES: 'resources',
   /** A block that was readable earlier has become corrupt. No corrupt data was returned. */
   LOG_DAMAGED: 'damage',
   /** A snapshot is corrupt. No corrupt data was returned. */
@@ -71,7 +76,7 @@ export class LogStoreError extends Error {
    * for damage, and 1 otherwise.
    */
   get exitCode(): 1 | 2 | 3 | 4 {
-    const codes = { configuration: 2, disk: 3, damage: 4, input: 1 } as const;
+    const codes = { configuration: 2, disk: 3, damage: 4, input: 1, resources: 1 } as const;
     return codes[this.kind];
   }
 }
@@ -94,6 +99,21 @@ export function systemCodeOf(error: unknown): string | undefined {
 /** The system error codes for a full disk and for an exhausted disk quota. */
 export const DISK_FULL_CODES: ReadonlySet<string> = new Set(['ENOSPC', 'EDQUOT']);
 
+/** What to do after an error for which `isOutOfDescriptors` holds. */
+export const DESCRIPTOR_ADVICE =
+  'raise the limit on open files (ulimit -n or LimitNOFILE; for ENFILE, fs.file-max), or find what leaks them, then start again';
+
+/** Whether this system error says that the process or the system has too many open files. */
+export function isOutOfDescriptors(error: unknown): boolean {
+  const code = systemCodeOf(error);
+  return code === 'EMFILE' || code === 'ENFILE';
+}
+
+/** Whether a write that has failed with this error leaves the store in an unknown state. */
+export function isStoreFailure(error: unknown): error is LogStoreError {
+  return error instanceof LogStoreError && (error.code === 'DISK_FAILED' || error.code === 'TOO_MANY_OPEN_FILES');
+}
+
 /**
  * Converts a system error to a LogStoreError. A LogStoreError, or an error without a system code (a
  * bug or an abort), is returned unchanged.
@@ -106,6 +126,13 @@ export function diskError(doing: string, cause: unknown): Error {
     return new LogStoreError(
       'DISK_FULL',
       `The disk ran out of space while ${doing}: free some space; a running server recovers automatically.`,
+      { cause },
+    );
+  }
+  if (isOutOfDescriptors(cause)) {
+    return new LogStoreError(
+      'TOO_MANY_OPEN_FILES',
+      `No file descriptor was left (${code}) while ${doing}: ${DESCRIPTOR_ADVICE}.`,
       { cause },
     );
   }

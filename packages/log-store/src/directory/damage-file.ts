@@ -1,6 +1,6 @@
 import { type Disk, type DiskFile, writeAtomically } from '../disk/disk.js';
 import { readWholeFile } from '../disk/disk.js';
-import { systemCodeOf } from '../base/errors.js';
+import { isOutOfDescriptors, systemCodeOf } from '../base/errors.js';
 import { DAMAGE_FILE, DAMAGED_DIRECTORY } from '../base/format.js';
 
 /**
@@ -19,6 +19,7 @@ export async function readDamage(disk: Disk, directory: string): Promise<string 
     const text = Buffer.from(bytes.subarray(0, size)).toString('utf8').trim();
     return text === '' ? 'damage was found earlier' : text;
   } catch (error) {
+    if (isOutOfDescriptors(error)) throw error;
     return systemCodeOf(error) === 'ENOENT'
       ? undefined
       : 'damage was found earlier, and the note about it is unreadable';

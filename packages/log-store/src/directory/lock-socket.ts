@@ -4,7 +4,7 @@ import { connect, createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { systemCodeOf } from '../base/errors.js';
+import { isOutOfDescriptors, systemCodeOf } from '../base/errors.js';
 import { LOCK_SOCKET_NAME, TEMPORARY_SUFFIX } from '../base/format.js';
 
 /**
@@ -51,7 +51,11 @@ export async function acquireLockSocket(directory: string): Promise<LockSocket |
     for (;;) {
       const socket = await createSocket(directory, shortPath.path);
       if (socket !== undefined) {
-        if (!(await isHeldByOthers(directory, shortPath.path, socket.name))) return socket;
+        const isHeld = await isHeldByOthers(directory, shortPath.path, socket.name).catch(async (error: unknown) => {
+          await socket.release();
+          throw error;
+        });
+        if (!isHeld) return socket;
         await socket.release();
       }
       if (performance.now() > untilMs) return undefined;
@@ -73,6 +77,7 @@ async function createSocket(
   try {
     await listen(server, `${shortPath}/${unfinished}`);
   } catch (error) {
+    if (isOutOfDescriptors(error)) throw error;
     // The file system does not support sockets, or is full. Other lock sockets can still be
     // checked.
     return { name, missing: systemCodeOf(error) ?? String(error), release: () => Promise.resolve() };
@@ -119,13 +124,15 @@ async function isHeldByOthers(directory: string, shortPath: string, own: string)
  * Whether a live process listens on the socket. The kernel accepts connections for a stopped one.
  */
 function isListening(path: string): Promise<boolean> {
-  return new Promise((resolve) => {
+  return new Promise((resolve, reject) => {
     const socket = connect({ path });
     socket.once('connect', () => {
       socket.destroy();
       resolve(true);
     });
-    socket.on('error', (error) => resolve(!DEAD.has(systemCodeOf(error) ?? '')));
+    socket.on('error', (error) =>
+      isOutOfDescriptors(error) ? reject(error) : resolve(!DEAD.has(systemCodeOf(error) ?? '')),
+    );
   });
 }
 

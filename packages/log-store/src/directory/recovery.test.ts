@@ -304,13 +304,13 @@ it.each([
   expect((await openAndRead(device)).recovered.lastZxid).toEqual(zxidOf(last + 1));
 });
 
-it.each([HARD_STATE, log(2), snapshot(2), `${DIRECTORY}/meta`, `${DIRECTORY}/history`])(
+it.each([HARD_STATE, log(2), snapshot(2), `${DIRECTORY}/meta`, `${DIRECTORY}/history`, `${DIRECTORY}/damage`])(
   'does not take %s for lost if it cannot be opened',
   async (file) => {
     const device = (await after([save(2)])).fork({ fault: ({ path }) => (path === file ? 'EMFILE' : undefined) });
     const { files } = device;
     await expect(readStoppedFolder(DIRECTORY, device.attach())).rejects.toMatchObject({ code: 'EMFILE' });
-    await expect(storeOn(device).open()).rejects.toMatchObject({ code: 'DISK_FAILED' });
+    await expect(storeOn(device).open()).rejects.toMatchObject({ code: 'TOO_MANY_OPEN_FILES', exitCode: 1 });
     expect(device.files).toEqual(files);
   },
 );

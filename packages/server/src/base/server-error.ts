@@ -26,6 +26,8 @@ export type ServerErrorCode =
    * from.
    */
   | 'DAMAGE'
+  /** The process or the system has no file descriptor left. */
+  | 'TOO_MANY_OPEN_FILES'
   /** Any other error. This indicates a bug in zkl. */
   | 'INTERNAL';
 
@@ -39,6 +41,7 @@ export const EXIT_CODES = {
   DATA_FOLDER_UNUSABLE: 2,
   DISK: 3,
   DAMAGE: 4,
+  TOO_MANY_OPEN_FILES: 1,
   INTERNAL: 1,
 } as const satisfies Record<ServerErrorCode, number>;
 

@@ -1,5 +1,6 @@
 import { CommittedLost, formatZxid } from '@zkl/consensus';
 import { LogStoreError, type LogStoreErrorCode } from '@zkl/log-store';
+import { DESCRIPTOR_ADVICE, isOutOfDescriptors } from '@zkl/log-store/internal';
 import { OtherLimitsError } from '@zkl/state-machine';
 import { PortError, type PortErrorCode } from './port-error.js';
 import { OptionRangeError } from './bounded-options.js';
@@ -20,6 +21,7 @@ const LOG_STORE_CODES: Readonly<Partial<Record<LogStoreErrorCode, ServerErrorCod
   FOLDER_FORMAT_UNKNOWN: 'DATA_FOLDER_FOREIGN',
   FOLDER_NOT_A_FOLDER: 'DATA_FOLDER_UNUSABLE',
   FOLDER_NOT_WRITABLE: 'DATA_FOLDER_UNUSABLE',
+  TOO_MANY_OPEN_FILES: 'TOO_MANY_OPEN_FILES',
 };
 
 /** Converts any error that made a server fail to a ServerError with the matching code. */
@@ -29,6 +31,8 @@ export function toServerError(error: unknown): ServerError {
     return new ServerError('CONFIGURATION', limitsProblem(error), { cause: error });
   if (error instanceof CommittedLost) return new ServerError('CONFIGURATION', lossProblem(error), { cause: error });
   const message = error instanceof Error ? error.message : String(error);
+  if (isOutOfDescriptors(error instanceof PortError ? error.cause : error))
+    return new ServerError('TOO_MANY_OPEN_FILES', `${message}: ${DESCRIPTOR_ADVICE}`, { cause: error });
   return new ServerError(codeOf(error), message, { cause: error });
 }
 

@@ -22,7 +22,11 @@ const QUOTA_CHECK_MS = 10_000;
 /** One check logs at most this many subtrees. The following checks log the rest. */
 const QUOTA_LINES_MAX = 100;
 
-const LIMIT_REASONS: ReadonlySet<ConnectionRefusal> = new Set(['too-many-connections', 'too-many-from-address']);
+const LIMIT_NAMES: Readonly<Partial<Record<ConnectionRefusal, string>>> = {
+  'too-many-connections': 'limits.connectionsMax',
+  'too-many-from-address': 'limits.connectionsPerAddressMax',
+  'too-many-open-files': 'on open files (ulimit -n, LimitNOFILE)',
+};
 
 /** The logger, and the sources of the details in the log messages. */
 export interface ConditionsOptions {
@@ -106,7 +110,7 @@ export class Conditions {
    * limit, or by a lack of memory for TLS.
    */
   onRefused(reason: ConnectionRefusal, lacksMemory = false): void {
-    if (this.#isStopped || !LIMIT_REASONS.has(reason)) return;
+    if (this.#isStopped || LIMIT_NAMES[reason] === undefined) return;
     this.#refused += 1;
     if (this.#refusedTimer !== undefined) return;
     this.#logRefused(reason, lacksMemory);
@@ -208,7 +212,7 @@ export class Conditions {
   }
 
   #logRefused(reason: ConnectionRefusal, lacksMemory: boolean): void {
-    const limit = reason === 'too-many-connections' ? 'limits.connectionsMax' : 'limits.connectionsPerAddressMax';
+    const limit = LIMIT_NAMES[reason];
     this.#options.logger.warn(
       { event: 'connections_refused', reason, count: this.#refused },
       lacksMemory

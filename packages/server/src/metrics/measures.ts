@@ -19,6 +19,7 @@ export class Measures {
   readonly #refused: Record<ConnectionRefusal, number> = {
     'too-many-connections': 0,
     'too-many-from-address': 0,
+    'too-many-open-files': 0,
     'tls-needed': 0,
     'tls-failed': 0,
     'unknown-protocol': 0,

@@ -193,6 +193,8 @@ function wordsOf(event: FollowEvent): string {
 const DISK_HINTS: Readonly<Record<string, string>> = {
   ENOSPC: 'Free some disk space. Older backups are removed only after the new one is complete.',
   ENOENT: 'Create the directory first.',
+  EMFILE: 'Raise the limit on open files (ulimit -n).',
+  ENFILE: "Raise the system's limit on open files (fs.file-max).",
 };
 
 function explainDisk(target: string): (error: NodeJS.ErrnoException) => never {

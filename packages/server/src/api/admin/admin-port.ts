@@ -3,6 +3,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo, Socket } from 'node:net';
 import type { RenderMetrics } from '../http/metrics-route.js';
 import { targetOf } from '../http/request-target.js';
+import { DescriptorReserve } from '../port/descriptor-reserve.js';
 import { oneAtATime } from '../port/pipelining.js';
 import type { Logger } from '../../base/logger.js';
 import { formatAddress, type MemberAddress } from '../../options/members.js';
@@ -20,6 +21,8 @@ export interface AdminSource {
  * because a rejected liveness probe gets the server killed.
  */
 const CONNECTIONS_MAX = 128;
+/** The same limit while the process is nearly out of file descriptors. */
+const EVICTABLE_MAX = 3;
 const IDLE_TIMEOUT_MS = 10_000;
 
 /**
@@ -36,6 +39,7 @@ export class AdminPort {
   readonly #logger: Logger;
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
+  readonly #descriptors = new DescriptorReserve(EVICTABLE_MAX);
   #lastReason: string | undefined;
 
   constructor(source: () => AdminSource, logger: Logger) {
@@ -71,6 +75,7 @@ export class AdminPort {
   }
 
   #admit(socket: Socket): void {
+    if (!this.#descriptors.enter(socket)) return void socket.destroy();
     this.#sockets.add(socket);
     socket.once('close', () => this.#sockets.delete(socket));
     const [oldest = socket] = this.#sockets;

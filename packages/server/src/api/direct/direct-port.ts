@@ -49,8 +49,9 @@ export class DirectPort {
    * the server sends its greeting followed by an error for each of the first call ids that the
    * client will use.
    */
-  refuse(socket: Socket, why: 'TOO_MANY_CONNECTIONS' | Rejection): void {
-    const failure = typeof why === 'string' ? rejected(why) : rejected(why.code, { message: why.message });
+  refuse(socket: Socket, why: 'TOO_MANY_CONNECTIONS' | Rejection, limitMessage?: string): void {
+    const { code, message } = typeof why === 'string' ? { code: why, message: limitMessage } : why;
+    const failure = message === undefined ? rejected(code) : rejected(code, { message });
     const refused = refusalOf(toConnectError(failure, 0));
     // The specific message is more useful as a hint than the error code's generic one.
     if (refused.detail !== undefined && failure.message !== undefined) refused.detail.hint = failure.message;

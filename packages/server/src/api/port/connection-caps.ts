@@ -3,7 +3,11 @@ import { reserveOf } from '@zkl/wire';
 import { Holding, HOLDING, type HeldSocket } from '../../coordination/owners/holding.js';
 import type { Owners } from '../../coordination/owners/owners.js';
 import type { ResolvedPortLimits } from '../../options/port-limits.js';
+import type { DescriptorReserve } from './descriptor-reserve.js';
 import type { Capacity } from './tls-memory.js';
+
+/** An owner with fewer connections may use the reserve of descriptors. The SDK opens two. */
+const SMALL_OWNER_CONNECTIONS = 4;
 
 /**
  * Enforces a port's connection limits, in total and per remote address. Some slots above the limits
@@ -13,10 +17,12 @@ import type { Capacity } from './tls-memory.js';
 export class ConnectionCaps {
   readonly #limits: ResolvedPortLimits;
   readonly #owners: Owners;
+  readonly #descriptors: DescriptorReserve;
   readonly #open = new Set<Socket>();
   readonly #byAddress = new Map<string, number>();
 
-  constructor(limits: ResolvedPortLimits, owners: Owners) {
+  constructor(limits: ResolvedPortLimits, owners: Owners, descriptors: DescriptorReserve) {
+    this.#descriptors = descriptors;
     this.#owners = owners;
     this.#limits = limits;
   }
@@ -58,7 +64,7 @@ export class ConnectionCaps {
   admitClient(
     socket: Socket & HeldSocket,
     memory: Capacity,
-  ): 'too-many-connections' | 'too-many-from-address' | undefined {
+  ): 'too-many-connections' | 'too-many-from-address' | 'too-many-open-files' | undefined {
     const { connectionsMax, connectionsPerAddressMax } = this.#limits;
     const overAll = this.#open.size - connectionsMax;
     const over = Math.max(overAll, (this.#byAddress.get(socket.remoteAddress ?? '') ?? 0) - connectionsPerAddressMax);
@@ -68,8 +74,14 @@ export class ConnectionCaps {
       owner.refuse('connections', undefined);
       return overAll > 0 || memory !== 'free' ? 'too-many-connections' : 'too-many-from-address';
     }
+    const use = this.#descriptors.useOf(socket);
+    if (use === 'noClient' || (use === 'smallOwner' && owner.held.connections >= SMALL_OWNER_CONNECTIONS)) {
+      owner.refuse('connections', undefined, this.#descriptors.limitName);
+      return 'too-many-open-files';
+    }
     const holding = (socket[HOLDING] = new Holding(owner, () => socket.destroy()));
-    holding.isInReserve = isInReserve;
+    holding.isInReserve = isInReserve || use === 'smallOwner';
+    if (use === 'smallOwner') holding.reservedLimitName = this.#descriptors.limitName;
     holding.add('connections', 1);
     return void socket.once('close', () => holding.end());
   }

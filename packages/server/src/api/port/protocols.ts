@@ -14,8 +14,10 @@ export interface ProtocolHandler {
   accept(socket: Socket, head: Buffer): void;
   /**
    * Writes the reason for a refusal in the protocol's own format. The port then closes the socket.
+   *
+   * @param limitMessage - Replaces the usual message of `TOO_MANY_CONNECTIONS`.
    */
-  refuse?(socket: Socket, why: 'TOO_MANY_CONNECTIONS' | Rejection): void;
+  refuse?(socket: Socket, why: 'TOO_MANY_CONNECTIONS' | Rejection, limitMessage?: string): void;
   /**
    * Drains all connections: each rejects new calls and closes once its running calls have finished.
    */

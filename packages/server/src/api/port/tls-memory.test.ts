@@ -5,6 +5,7 @@ import { silentLogger } from '../../base/logger.js';
 import { Owners } from '../../coordination/owners/owners.js';
 import { resolvePortLimits } from '../../options/port-limits.js';
 import { ConnectionCaps } from './connection-caps.js';
+import { DescriptorReserve } from './descriptor-reserve.js';
 import { TlsMemory, type Capacity } from './tls-memory.js';
 
 const MIB = 1 << 20;
@@ -50,7 +51,11 @@ it('lets clients reconnect although the memory has not shrunk', () => {
 });
 
 it('keeps the reserve for an address with few connections', () => {
-  const caps = new ConnectionCaps(resolvePortLimits({}), new Owners({ connections: 100 }, silentLogger));
+  const caps = new ConnectionCaps(
+    resolvePortLimits({}),
+    new Owners({ connections: 100 }, silentLogger),
+    new DescriptorReserve(1),
+  );
   const capacities = ['none', 'reserve', 'reserve', 'free'] as const;
   const refusals = capacities.map((capacity) => caps.admitClient(new Socket(), capacity));
   expect(refusals).toEqual(['too-many-connections', undefined, 'too-many-connections', undefined]);

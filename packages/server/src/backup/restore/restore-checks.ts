@@ -1,6 +1,7 @@
 import { stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { LogStoreError, readStoppedFolder } from '@zkl/log-store';
+import { isOutOfDescriptors } from '@zkl/log-store/internal';
 import { OtherLimitsError, SnapshotDamagedError } from '@zkl/state-machine';
 import { LEVEL_OF_MEMBERS } from '@zkl/wire';
 import { BackupError } from '../index.js';
@@ -178,7 +179,7 @@ export function reasonOf(error: unknown): Pick<ServerError, 'code' | 'message'> 
       message: 'the disk has no space for the restored data in addition to the old data: free some space',
     };
   }
-  if (syscall === undefined) return toServerError(error);
+  if (syscall === undefined || isOutOfDescriptors(error)) return toServerError(error);
   const isPathError = ['ENOENT', 'ENOTDIR', 'EACCES', 'EPERM', 'EROFS', 'ELOOP', 'ENAMETOOLONG'].includes(code);
   if (isPathError)
     return {

@@ -28,6 +28,8 @@ export class Holding {
   close: () => void;
   /** True for a connection that was admitted from the reserve. */
   isInReserve = false;
+  /** The name of the limit that has this reserve, unless it is a usual limit on connections. */
+  reservedLimitName: string | undefined;
   readonly #held = { connections: 0, memoryBytes: 0, bufferedBytes: 0 };
   #hasEnded = false;
 
@@ -82,7 +84,8 @@ export class Holding {
     if (next.caller === '') return undefined;
     const { connections, memoryBytes, bufferedBytes } = this.#held;
     const { max, total } = next.table;
-    if (this.isInReserve && !next.mayUseReserve('connections', 1)) return next.refuse('connections', permit);
+    if (this.isInReserve && !next.mayUseReserve('connections', 1))
+      return next.refuse('connections', permit, this.reservedLimitName);
     if (memoryBytes > 0 && total.memoryBytes > max.memoryBytes && !next.mayUseReserve('memoryBytes', memoryBytes))
       return next.refuse('memoryBytes', permit);
     this.#release();

@@ -123,6 +123,12 @@ export class Owners {
   }
 }
 
+interface LastRefusal {
+  readonly atMs: number;
+  /** The name of the limit in the message. */
+  readonly name: string;
+}
+
 /** A caller or an IP address, and what it holds on this server. */
 export class Owner {
   readonly table: Owners;
@@ -137,7 +143,7 @@ export class Owner {
   readonly counts = new RequestCounts();
   /** How often a shared limit has refused this owner. */
   refusals = 0;
-  readonly #refusedAtMs: Partial<Amounts> = {};
+  readonly #lastRefusals: Partial<Record<SharedLimit, LastRefusal>> = {};
   #floodLoggedAtMs = -Infinity;
 
   constructor(table: Owners, caller: string, address: string) {
@@ -189,20 +195,20 @@ export class Owner {
   /** A limit that has just refused this owner, or that did so recently and is still reached. */
   currentRefusal(): { readonly owner: string; readonly limit: string; readonly largest: string } | undefined {
     const { total, max } = this.table;
-    for (const [limit, atMs] of Object.entries(this.#refusedAtMs) as [SharedLimit, number][]) {
+    for (const [limit, { atMs, name }] of Object.entries(this.#lastRefusals) as [SharedLimit, LastRefusal][]) {
       const isReached = max[limit] > 0 && total[limit] >= max[limit];
       if (performance.now() - atMs > (isReached ? REFUSAL_AT_LIMIT_MS : REFUSAL_CURRENT_MS)) continue;
-      return { owner: this.name, limit: LIMITS[limit][0], largest: this.table.largest(limit)?.name ?? '' };
+      return { owner: this.name, limit: name, largest: this.table.largest(limit)?.name ?? '' };
     }
     return undefined;
   }
 
   /** Counts a refusal and returns its failure. Only a caller with `observe` learns of others. */
-  refuse(limit: SharedLimit, permit: Permit | undefined): Failure {
-    const [name, code] = LIMITS[limit];
+  refuse(limit: SharedLimit, permit: Permit | undefined, name: string = LIMITS[limit][0]): Failure {
+    const [, code] = LIMITS[limit];
     const nowMs = performance.now();
-    const isFirst = nowMs - (this.#refusedAtMs[limit] ?? -Infinity) > QUIET_MS;
-    this.#refusedAtMs[limit] = nowMs;
+    const isFirst = nowMs - (this.#lastRefusals[limit]?.atMs ?? -Infinity) > QUIET_MS;
+    this.#lastRefusals[limit] = { atMs: nowMs, name };
     this.refusals += 1;
     const mayObserve = permit?.allows({ method: 'Status', need: 'observe' }) ?? true;
     const largest = isFirst || mayObserve ? this.table.largest(limit) : undefined;

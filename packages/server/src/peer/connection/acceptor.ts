@@ -47,7 +47,7 @@ export class Acceptor {
    * Takes over an incoming connection. `head` holds the bytes already read from the socket,
    * starting with the peer protocol's magic bytes.
    */
-  accept(socket: Socket, head: Buffer): void {
+  accept(socket: Socket, head: Buffer, onAuthenticated?: () => void): void {
     let first: Buffer;
     try {
       first = afterMagic(head);
@@ -64,7 +64,7 @@ export class Acceptor {
     }
     this.#dropOldestIfFull();
     this.#pending.add(frames);
-    void this.#handshake(frames);
+    void this.#handshake(frames, onAuthenticated);
   }
 
   /** Aborts the handshakes in progress and refuses all further connections. */
@@ -89,7 +89,7 @@ export class Acceptor {
     }
   }
 
-  async #handshake(frames: FrameSocket): Promise<void> {
+  async #handshake(frames: FrameSocket, onAuthenticated: (() => void) | undefined): Promise<void> {
     const { handshakeTimeoutMs } = this.#limits;
     const timer = setTimeout(() => {
       frames.close(
@@ -111,6 +111,7 @@ export class Acceptor {
       frames.end(new PeerError('LINK_CLOSED', 'the peer only queried the handshake info, so the connection is closed'));
       return;
     }
+    onAuthenticated?.();
     // Outside the `try`, so that a bug in `admit` is not reported as a protocol error by the peer.
     const refusal = await this.#admit(frames, incoming);
     if (refusal !== undefined) this.#refuse(frames, refusal);

@@ -1,5 +1,5 @@
 import type { LogStore, ServerId } from '@zkl/consensus';
-import { LogStoreError } from '@zkl/log-store';
+import { isStoreFailure } from '@zkl/log-store/internal';
 import type { ClusterRules } from '@zkl/state-machine';
 import {
   encodeCommand,
@@ -374,7 +374,7 @@ export class FeatureLevels {
     this.#preparing ??= this.#write(level, limits)
       .catch((error: unknown) => {
         // Peers refuse an unprepared server, so no later write would report the failed disk.
-        if (error instanceof LogStoreError && error.code === 'DISK_FAILED') return this.#dependencies.onFatal(error);
+        if (isStoreFailure(error)) return this.#dependencies.onFatal(error);
         const message =
           'could not prepare the data directory for the next feature level; will retry. The cluster stays at its level until then: free some space if the disk is full';
         this.#dependencies.logger.warn({ event: 'level_not_prepared', clusterLevel: level, error }, message);
