@@ -3,6 +3,7 @@ import { countJobs } from './metrics/count-jobs.js';
 import { diskSpaceOf } from './metrics/disk-metrics.js';
 import { ServerMetrics, type MetricsSource } from './metrics/metrics.js';
 import { isTroubled } from './replica/digests/digest-checker.js';
+import { directoryFaultOf } from './replica/directory-fault.js';
 import type { Replica } from './replica/replica.js';
 import type { RunContext } from './server-context.js';
 import type { DataLayers } from './server-layers.js';
@@ -34,6 +35,7 @@ export function composeMetrics(
     members: () => countMembers(replica),
     level: () => replica.state.rules.level,
     disk: () => diskSpaceOf(options.dataFolder),
+    directoryFault: () => directoryFaultOf(context.logStore),
     jobs: {
       leadingEpoch: () => {
         const { role, serving, epoch } = layers.status();

@@ -4,6 +4,7 @@ import { LatestResult } from './base/latest-result.js';
 import { unsafeClusterState } from './bootstrap-warning.js';
 import { diskSpaceOf } from './metrics/disk-metrics.js';
 import { isTroubled } from './replica/digests/digest-checker.js';
+import { directoryFaultOf } from './replica/directory-fault.js';
 import type { RunContext } from './server-context.js';
 import type { DataLayers } from './server-layers.js';
 
@@ -21,8 +22,12 @@ export function diagnosticsReader(context: RunContext, layers: DataLayers): () =
     const space = dependencies.openStore ? undefined : await diskSpaceOf(options.dataFolder).catch(() => undefined);
     return space && { value: space, reuseMs: 0 };
   });
+  const directory = new LatestResult(async () => ({ value: await directoryFaultOf(logStore), reuseMs: 0 }));
   return async () => {
-    const space = await disk.read(DISK_WAIT_MS, DISK_AGE_MS_MAX);
+    const [space, directoryFault] = await Promise.all([
+      disk.read(DISK_WAIT_MS, DISK_AGE_MS_MAX),
+      directory.read(DISK_WAIT_MS, DISK_AGE_MS_MAX),
+    ]);
     const refusals: Omit<Refusal, '$typeName'>[] = [];
     for (const owner of owners.values()) {
       const refusal = owner.currentRefusal();
@@ -33,6 +38,7 @@ export function diagnosticsReader(context: RunContext, layers: DataLayers): () =
       diskSizeBytes: space?.sizeBytes ?? 0,
       freeInodes: space?.freeInodes ?? 0,
       inodes: space?.inodes ?? 0,
+      directoryFault,
       pendingWriteMs: logStore.pendingWriteMs ?? 0,
       unsafeClusterState: unsafeClusterState(context, layers.replica) ?? '',
       isForDevelopment: dependencies.isForDevelopment === true,

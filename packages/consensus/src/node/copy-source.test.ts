@@ -8,7 +8,7 @@ const sourceWith = (kind: 'gone' | 'blocks') =>
   copySourceOf(
     { memoryStart: { epoch: 1, counter: 1 }, blocksAfter: () => ({ kind, blocks }) },
     { read: () => Promise.resolve({ kind: 'blocks', blocks }), openSnapshot: vi.fn() },
-    { takeNow: vi.fn() },
+    { takeNow: vi.fn(), openUnsaved: vi.fn() },
     { pay: vi.fn() },
   );
 
@@ -30,7 +30,11 @@ it('the backup source returns no block that is truncated while it is read from d
   const core = { memoryStart: { epoch: 1, counter: 1 }, blocksAfter: () => ({ kind: 'gone' }) as const };
   const logStore = { read: () => Promise.resolve({ kind: 'blocks', blocks } as const), openSnapshot: vi.fn() };
   const applied = { epoch: 2, counter: 5 };
-  const reading = copySourceOf(core, logStore, { takeNow: vi.fn() }, { pay: vi.fn() }).read(ZXID_ZERO, applied, 1_000);
+  const reading = copySourceOf(core, logStore, { takeNow: vi.fn(), openUnsaved: vi.fn() }, { pay: vi.fn() }).read(
+    ZXID_ZERO,
+    applied,
+    1_000,
+  );
   core.memoryStart = applied;
   expect(await reading).toEqual(blocks.slice(0, 1));
 });

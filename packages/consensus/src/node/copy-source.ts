@@ -4,7 +4,7 @@ import { minZxid, sameZxid, type Zxid } from '../core/zxid.js';
 import type { Pacer } from './pacer.js';
 import type { LogStore } from './ports.js';
 import { splitSnapshot, type StateSnapshot } from './snapshot-prefix.js';
-import type { Snapshots } from './snapshots.js';
+import type { Snapshots, UnsavedSnapshot } from './snapshots.js';
 
 /** Read access to the committed data of a running node, for backups. */
 export interface CopySource {
@@ -19,6 +19,11 @@ export interface CopySource {
    */
   takeSnapshot(onCut: () => void): Promise<void>;
   /**
+   * Opens a snapshot of the current state that needs no disk, and calls `onCut` as `takeSnapshot`
+   * does. Resolves with undefined while the state is being replaced.
+   */
+  openUnsavedSnapshot(onCut: () => void): Promise<UnsavedSnapshot | undefined>;
+  /**
    * Returns the next blocks after `after`, up to `applied`, a zxid that this server has applied.
    * Returns undefined if the log does not cover that range.
    */
@@ -30,7 +35,7 @@ export interface CopySource {
 export function copySourceOf(
   core: Pick<ConsensusCore, 'blocksAfter' | 'memoryStart'>,
   logStore: Pick<LogStore, 'read' | 'openSnapshot'>,
-  snapshots: Pick<Snapshots, 'takeNow'>,
+  snapshots: Pick<Snapshots, 'takeNow' | 'openUnsaved'>,
   pacer: Pick<Pacer, 'pay'>,
 ): CopySource {
   return {
@@ -44,6 +49,7 @@ export function copySourceOf(
       }
     },
     takeSnapshot: (onCut) => snapshots.takeNow(onCut),
+    openUnsavedSnapshot: (onCut) => snapshots.openUnsaved(onCut),
     pace: (bytes) => pacer.pay(bytes),
     read: async (after, applied, maxBytes) => {
       if (sameZxid(after, applied)) return [];

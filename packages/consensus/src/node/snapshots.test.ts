@@ -52,6 +52,29 @@ async function turns(): Promise<void> {
   for (let i = 0; i < 5; i++) await new Promise(setImmediate);
 }
 
+describe('an unsaved snapshot', () => {
+  it('has the state without the disk, and delays other snapshots until it is closed', async () => {
+    const { snapshots, disk } = makeSnapshots();
+    disk.durable = at(5);
+    const unsaved = (await snapshots.openUnsaved(vi.fn()))!;
+    const taken = snapshots.takeNow(vi.fn());
+    snapshots.takeIfDue();
+    expect([unsaved.zxid, [...(await buffer(unsaved.chunks))]]).toEqual([at(5), [1, 2]]);
+    expect(snapshots.newest).toBeUndefined();
+    await unsaved.close();
+    await taken;
+    expect(snapshots.newest).toEqual(at(5));
+  });
+
+  it('fails instead of delaying a later state, and does not begin until that is restored', async () => {
+    const { snapshots } = makeSnapshots();
+    const unsaved = (await snapshots.openUnsaved(vi.fn()))!;
+    await snapshots.supersede(at(9));
+    await expect(buffer(unsaved.chunks)).rejects.toThrow('cancelled');
+    expect(await snapshots.openUnsaved(vi.fn())).toBeUndefined();
+  });
+});
+
 describe('a snapshot', () => {
   it('starts at once while the disk lags, but is published only once the log is durable', async () => {
     const { snapshots, disk, store } = makeSnapshots();

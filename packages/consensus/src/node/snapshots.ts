@@ -56,6 +56,9 @@ export interface SnapshotsOptions {
   readonly onFatal: (error: Error) => void;
 }
 
+/** The state machine's bytes at one zxid, read from memory. */
+export type UnsavedSnapshot = Pick<SnapshotReader, 'zxid' | 'chunks' | 'close'>;
+
 /**
  * The delay before retrying a snapshot that did not fit on the disk. Each attempt fills the disk
  * completely, and the log needs that space.
@@ -76,6 +79,8 @@ export class Snapshots {
   readonly #sending = new Map<AbortController, Promise<void>>();
   #saving: Promise<void> | undefined;
   #abandon = false;
+  /** Ends the snapshot that `openUnsaved` has begun. */
+  #closeUnsaved: (() => void) | undefined;
   /**
    * True once the snapshot that is being saved has nothing more to wait for, and is being
    * published.
@@ -137,6 +142,42 @@ export class Snapshots {
     await this.#take();
   }
 
+  /**
+   * Begins a snapshot that is read from memory and never saved, after any that is in progress. No
+   * other one starts until it is closed. Resolves with undefined while the state is being replaced.
+   */
+  async openUnsaved(onCut: () => void): Promise<UnsavedSnapshot | undefined> {
+    while (this.#saving !== undefined && !this.#abandon) await this.#saving;
+    const { applied, backlog, clock, pacer, stateMachine } = this.#options;
+    const zxid = applied();
+    if (this.#abandon || compareZxid(zxid, this.#newest ?? ZXID_ZERO) < 0) return undefined;
+    onCut();
+    backlog.begin(stateMachine.snapshot());
+    let onClosed: () => void;
+    this.#saving = new Promise((resolve) => (onClosed = resolve));
+    const isOpen = (): boolean => this.#closeUnsaved === close;
+    const close = (): void => {
+      if (!isOpen()) return;
+      this.#saving = this.#closeUnsaved = undefined;
+      backlog.end();
+      onClosed();
+    };
+    this.#closeUnsaved = close;
+    async function* chunks(): AsyncIterable<Uint8Array> {
+      while (isOpen()) {
+        const beganMs = clock.monotonicMs();
+        const next = backlog.next();
+        if (next.done === true) return;
+        const workMs = clock.monotonicMs() - beganMs;
+        // The reader may be slow, and the state machine reuses its buffers once this has ended.
+        yield new Uint8Array(next.value);
+        await pacer.pay(0, workMs);
+      }
+      throw new Error("the snapshot was cancelled, because the server is stopping or loading the leader's data");
+    }
+    return { zxid, chunks: chunks(), close: async () => close() };
+  }
+
   #isPausing(): boolean {
     return (
       this.#diskFullAtMs !== undefined && this.#options.clock.monotonicMs() < this.#diskFullAtMs + DISK_FULL_PAUSE_MS
@@ -178,6 +219,7 @@ export class Snapshots {
    */
   async abandon(): Promise<void> {
     this.#abandon = true;
+    this.#closeUnsaved?.();
     this.#wake();
     this.#options.pacer.wake();
     await this.#saving;

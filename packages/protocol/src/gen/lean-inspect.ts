@@ -321,6 +321,7 @@ const registry = /*@__PURE__*/ describeOutline({
       loopStalls: "LoopStalls",
       refusedCredentials: "RefusedCredentials",
       watchLag: "WatchLag",
+      directoryFault: [15,9,"optional"],
     },
     LevelMember: {
       serverId: 13,

@@ -33,6 +33,7 @@ function serverWith(snapshotAt: number, more: Partial<CopySource> = {}) {
       const close = () => setImmediate().then(() => void (counts.openSnapshots -= 1));
       return setImmediate({ zxid: LOG.zxidAt(snapshotAt), chunks, close, sizeBytes: 0, memberList: undefined });
     },
+    openUnsavedSnapshot: () => Promise.resolve(undefined),
     read: ({ counter }) => Promise.resolve(LOG.blocks.slice(counter, counter + 1)),
     pace: (bytes) => setImmediate().then(() => void (counts.pacedBytes += bytes)),
     ...more,

@@ -16,6 +16,8 @@ export interface BackupOrigin {
   readonly membership: Membership;
   readonly state: ZnodeStateMachine;
   readonly node: { readonly copySource: CopySource };
+  /** Whether the data directory has lost its files. */
+  readonly isDirectoryLost?: (() => Promise<boolean>) | undefined;
 }
 
 /** One chunk of a backup file. `data` is valid only until the next page is requested. */
@@ -28,17 +30,20 @@ export interface Page {
 /**
  * Streams a backup of everything that this server has applied: its newest snapshot, if any, and the
  * log blocks after it. The backup is thus up to date without writing to the server's disk, which
- * may be full. With `isFresh`, a new snapshot is taken first.
+ * may be full. With `isFresh`, a new snapshot is taken first. A server that has lost its data
+ * directory streams a snapshot from memory instead.
  */
 export async function* backupPages(origin: BackupOrigin, isFresh: boolean): AsyncGenerator<Page, void> {
   const source = origin.node.copySource;
   let atCut: BackupHead | undefined;
-  if (isFresh) await source.takeSnapshot(() => (atCut = headOf(origin, origin.state.appliedZxid)));
-  const snapshot = await source.openSnapshot();
+  const onCut = (): void => void (atCut = headOf(origin, origin.state.appliedZxid));
+  const isFromMemory = (await origin.isDirectoryLost?.()) === true;
+  if (isFresh && !isFromMemory) await source.takeSnapshot(onCut);
+  const snapshot = await (isFromMemory ? source.openUnsavedSnapshot(onCut) : source.openSnapshot());
   try {
     const snapshotZxid = snapshot?.zxid ?? ZXID_ZERO;
     const head = atCut !== undefined && sameZxid(atCut.zxid, snapshotZxid) ? atCut : headOf(origin, snapshotZxid);
-    if (compareZxid(snapshotZxid, head.zxid) > 0)
+    if (compareZxid(snapshotZxid, head.zxid) > 0 || (isFromMemory && snapshot === undefined))
       throw new Error("this server's data is being replaced by a snapshot from the leader");
     const hash = createHash('sha256');
     const content = { head, snapshot: snapshot?.chunks ?? [], blocks: blocksOf(source, head) };

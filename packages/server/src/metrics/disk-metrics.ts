@@ -1,6 +1,7 @@
 import type { StatsFs } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import { Gauge, type Registry } from 'prom-client';
+import { LatestResult } from '../base/latest-result.js';
 
 /** The free space and the total size of a file system. */
 export interface DiskSpace {
@@ -16,6 +17,7 @@ export interface DiskSpace {
  * delivered.
  */
 const WAIT_MS = 1_000;
+const AGE_MS_MAX = 60_000;
 
 /** Measures the file system that contains `folder`. */
 export async function diskSpaceOf(folder: string): Promise<DiskSpace> {
@@ -76,4 +78,19 @@ export function addDiskMetrics(registry: Registry, measure: () => Promise<DiskSp
     'All inodes of the file system of the data directory, or 0 if it has no limit on them.',
     'inodes',
   );
+}
+
+/** Registers the metric of a lost data directory. It has no value while that is unknown. */
+export function addDirectoryMetric(registry: Registry, findFault: () => Promise<string | undefined>): void {
+  const latest = new LatestResult(async () => ({ value: await findFault(), reuseMs: 0 }));
+  new Gauge({
+    name: 'zkl_data_directory_lost',
+    help: '1 if the data directory of this running server has been deleted, unmounted or replaced, or has lost a file.',
+    registers: [registry],
+    async collect() {
+      const fault = await latest.read(WAIT_MS, AGE_MS_MAX);
+      if (fault === undefined) this.remove();
+      else this.set(Number(fault !== ''));
+    },
+  });
 }

@@ -40,6 +40,7 @@ export const idleMetrics: MetricsSource = {
   members: () => ({ voters: 2, votersCounting: 2, observers: 0, observersCounting: 0 }),
   level: () => 1,
   disk: async () => ({ freeBytes: 1, sizeBytes: 2, freeInodes: 1, inodes: 1 }),
+  directoryFault: async () => '',
   tls: () => ({
     mode: 'required',
     expiresAtMs: 0,
