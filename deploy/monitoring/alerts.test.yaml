@@ -170,6 +170,8 @@ tests:
     input_series:
       - { series: 'zkl_state_diverged{cluster_id="ill",server_id="1"}', values: '1x15' }
       - { series: 'zkl_state_diverged{cluster_id="well",server_id="1"}', values: '0x15' }
+      - { series: 'zkl_data_directory_lost{cluster_id="ill",server_id="1"}', values: '1x15' }
+      - { series: 'zkl_data_directory_lost{cluster_id="well",server_id="1"}', values: '0x15' }
       - { series: 'zkl_writes_refused{cluster_id="ill",server_id="1"}', values: '1x15' }
       - { series: 'zkl_writes_refused{cluster_id="well",server_id="1"}', values: '0x15' }
       - { series: 'zkl_disk_free_bytes{cluster_id="ill",server_id="1"}', values: '19x15' }
@@ -248,6 +250,20 @@ tests:
                   limits.logSegmentBytes (16 MiB by default), or enlarge it. The server then
                   recovers by itself. Never delete log segments or snapshots. If df shows free
                   space, the inodes (df -i) or a quota are used up. `zkl status` shows the details.
+      - eval_time: 0m
+        alertname: ZklDataDirectoryLost
+        exp_alerts:
+          - exp_labels: { severity: critical, cluster_id: ill, server_id: '1' }
+            exp_annotations:
+              summary: 'ill: server 1 has lost its data directory'
+              runbook_url: docs/operating/problems.md#zkldatadirectorylost
+              description: >-
+                Do not restart any server yet. Run `zkl backup save rescue.zklb` now: the server
+                sends its data from memory, but exits when it needs its next file. If the directory
+                was only moved or unmounted, put it back. Otherwise restart this server with an
+                empty one and --initial-cluster-state existing, if a majority of the voters still
+                has theirs. If not, restore that backup: see `zkl-server restore --help`. `zkl
+                status` shows the details.
       - { eval_time: 9m, alertname: ZklDiskFillsUp }
       - eval_time: 10m
         alertname: ZklDiskFillsUp

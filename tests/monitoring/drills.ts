@@ -77,6 +77,55 @@ export const DRILLS: Record<ProblemName, (site: DrillSite) => Promise<Incident>>
     };
   },
 
+  async ZklVotersDisconnected(site) {
+    await site.plan(3);
+    await site.inject(1, { blockedPort: Number(site.cluster.members[2]!.split(':').at(-1)) });
+    await Promise.all(site.cluster.ids.map((id) => site.start(id).event('listening')));
+    await until('all to follow server 3', async () => {
+      await site.zkl('lead', '3');
+      return /server 3 leads.*3 of 3/.test((await site.zkl('status')).stdout);
+    });
+    await expect.poll(async () => (await site.zkl('members')).stdout).not.toMatch(/not caught up|does not report/);
+    expect((await site.zkl('members')).stdout).toContain('stops serving if one more voter fails');
+    expect(JSON.parse((await site.zkl('members', '--json')).stdout)).toMatchObject({ failuresTolerated: 0 });
+    const wait = await site.zkl('status', '--wait', '--timeout', '3000');
+    expect([wait.code, wait.stderr]).toEqual([1, expect.stringContaining('no quorum without server 3')]);
+    return {
+      expected: { servers: [1, 2], message: /servers 1 and 2 cannot reach each other.* without server 3$/ },
+      repair: () => site.inject(1, {}).then(() => site.wait()),
+    };
+  },
+
+  async ZklDataDirectoryLost(site) {
+    await site.serve(3, '--limits-snapshot-every-bytes', String(MIB));
+    const client = site.client();
+    // The data are then in a snapshot and a log, and only their end is in memory as log entries.
+    for (let at = 0; at < 30; at++) await client.put(`/old/${at}`, new Uint8Array(100_000));
+    const hasSnapshots = async () =>
+      (await client.cluster.statusAll()).every((report) => report.kind === 'ok' && report.status.snapshotZxid > 0n);
+    await until('snapshots', hasSnapshots);
+    for (const id of site.cluster.ids) await site.restart(id).then(() => site.wait());
+    for (const id of site.cluster.ids) await rm(site.cluster.path(id), { recursive: true });
+    await client.put('/new', 'after the accident');
+    return {
+      expected: { message: /the data directory .* has been deleted/ },
+      repair: async (problem) => {
+        const directory = await temporaryDirectory(site.cleanup);
+        await site.paste(problem, 'zkl backup save', directory);
+        await site.cluster.stop(site.cluster.ids);
+        const members = Object.entries(site.cluster.members).map((member) => member.join('='));
+        const own = ['--server-id', '1', '--data-dir', site.cluster.path(1), '--members', members.join()];
+        const restore = ['restore', join(directory, 'rescue.zklb'), '--no-wait', ...own];
+        execFileSync(process.execPath, [...NODE_ARGS, ...restore], { stdio: 'pipe' });
+        for (const id of site.cluster.ids) site.start(id, '--initial-cluster-state', 'existing');
+        await site.wait();
+        const restored = site.client();
+        expect((await restored.get('/new')).text()).toBe('after the accident');
+        expect(await restored.exists('/old')).toMatchObject({ numChildren: 30 });
+      },
+    };
+  },
+
   async ZklNotServing(site) {
     await site.serve(3, '--peer-secret-file', await fileWith(site.cleanup, 'the secret of this cluster'));
     const id = await site.follower();

@@ -160,7 +160,9 @@ it.skipIf(!isInHistory(RELEASE_0_11.commit))('`--check` lists what servers of 0.
     .poll(() => site.check(...IGNORE_HOST))
     .toMatchObject({
       code: 0,
-      notChecked: [{ names: ['ZklInodesRunOut', 'ZklOverloaded'], reason: 'release 0.11 on server 1' }],
+      notChecked: [
+        { names: ['ZklInodesRunOut', 'ZklOverloaded', 'ZklDataDirectoryLost'], reason: 'release 0.11 on server 1' },
+      ],
       notes: [expect.stringContaining('not checked')],
     });
 });

@@ -8,11 +8,14 @@ import { WatchLag } from '../../packages/server/src/metrics/watch-lag.js';
 import { PeerQueries } from '../../packages/server/src/peer/calls/peer-queries.js';
 import { fileWith, POLICY, startGuarded, tokenOf } from '../auth/support.js';
 import { zkl } from '../cli/run-zkl.js';
-import { Cleanup } from '../support/cleanup.js';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import { planCluster, startCluster, startServer } from '../support/cluster.js';
 import { freePort } from '../support/ports.js';
+import { ProcessCluster } from '../support/process-cluster.js';
+import { zklServer } from '../support/server-process.js';
 import { storeJob } from '../support/stored-job.js';
 import { until } from '../support/until.js';
+import { scrape } from './support.js';
 
 it('shows paths only with `read`, and counts only with `observe`', async () => {
   await using cleanup = new Cleanup();
@@ -229,4 +232,55 @@ it('notes the late events of a server that is too busy to report to the overview
   cleanup.add(() => [lasting, send].forEach((spy) => spy.mockRestore()));
   const { stderr } = await zkl(['status', '--endpoints', cluster.endpoints.join()]);
   expect(stderr.match(/\d(?= has sent watch events late)/g)).toEqual(['1', '2', '3']);
+});
+
+it.each([false, true])(
+  'names two servers with one id (with a copy of the data: %s)',
+  { tags: 'slow' },
+  async (isCopy) => {
+    await using cleanup = new Cleanup();
+    const cluster = await ProcessCluster.of(cleanup, 3);
+    await cluster.serve([1, 2, 3]);
+    await cluster.client(1).put('/a', '1');
+    await cluster.wipe([3]);
+    const filter = (path: string): boolean => !/lock[^/]*$|\.tmp$/.test(path);
+    if (isCopy) await fs.cp(cluster.path(2), cluster.path(3), { recursive: true, filter });
+    const { 1: first, 2: second, 3: third } = cluster.members;
+    const copy = ['--server-id', '2', '--data-dir', cluster.path(3), '--members', `1=${first},2=${third},3=${second}`];
+    await zklServer(cleanup, ...copy).event('listening');
+    const { stdout } = await zkl(['status', '--check', '--endpoints', cluster.endpoints.join()]);
+    expect(stdout).toMatch(new RegExp(`2 servers have the id 2, .*server 3 at ${third}`));
+    expect(stdout).not.toContain('does not respond');
+  },
+);
+
+it('notes a restart, and passes the check', async () => {
+  await using cleanup = new Cleanup();
+  const cluster = await startCluster(cleanup, 1);
+  const status = (...more: string[]) => zkl(['status', '--endpoints', cluster.endpoints.join(), ...more]);
+  expect((await status()).stderr).not.toContain('started');
+  await cluster.serve([1]);
+  expect((await status()).stderr).toMatch(/server 1 started .* ago/);
+  expect(await status('--check', '--ignore', 'ZklDiskFillsUp,ZklOverloaded')).toMatchObject({ code: 0, stderr: '' });
+});
+
+it('reports a deleted data directory, and saves a backup without it', { tags: 'posix' }, async () => {
+  await using cleanup = new Cleanup();
+  const directory = await temporaryDirectory(cleanup);
+  const [dataFolder, file] = [`${directory}/data`, `${directory}/a.zklb`];
+  const { baseUrl } = await startServer(cleanup, { dataFolder });
+  const run = (...words: string[]) => zkl([...words, '--endpoints', baseUrl]);
+  const metric = async () => /^zkl_data_directory_lost{.*} (.*)$/m.exec(await scrape(baseUrl))?.[1];
+  await run('put', '/a', '1');
+  await run('backup', 'save', '--fresh', file);
+  expect(await metric()).toBe('0');
+  await fs.rm(dataFolder, { recursive: true });
+  await run('put', '/b', '2');
+  expect(await metric()).toBe('1');
+  expect((await run('status', '--check')).stdout).toContain('ZklDataDirectoryLost (critical)');
+  for (const flags of [[], ['--fresh']]) {
+    await fs.rm(file);
+    expect(await run('backup', 'save', file, ...flags)).toMatchObject({ code: 0 });
+    expect(await zkl(['backup', 'verify', file])).toMatchObject({ code: 0 });
+  }
 });

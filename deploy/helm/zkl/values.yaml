@@ -28,6 +28,7 @@ initialMembers: 3
 name: ''
 # Default: NAMESPACE.NAME, or NAMESPACE if the name is zkl.
 clusterId: ''
+# Ten times `memory`: see "How large the disk must be" in docs/operating/run.md.
 storage: 10Gi
 storageClass: ''
 

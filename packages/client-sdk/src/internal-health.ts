@@ -3,4 +3,5 @@
  * change in any release. It has no texts, because the console's first script contains all of it.
  */
 export { dataSizeOf } from './inspect/problems/data-size.js';
+export { indispensableVotersOf, toleratedFailuresOf } from './inspect/problems/peer-links.js';
 export { isServing, majorityOf, memberStateOf, spareVotersOf, type MemberState } from './inspect/problems/quorum.js';

@@ -5,7 +5,8 @@
 export { pageOf, PROBLEMS, type ProblemName } from './inspect/problems/catalog.js';
 export type { ClusterFacts, MemberFacts } from './inspect/problems/facts.js';
 export { notCheckedOf, type NotChecked } from './inspect/problems/not-checked.js';
-export { observationsOf, watchLagsOf } from './inspect/problems/observations.js';
+export { observationsOf, serverNotesOf } from './inspect/problems/observations.js';
+export { indispensableVotersOf, toleratedFailuresOf } from './inspect/problems/peer-links.js';
 export { problemsOf, type Problem } from './inspect/problems/problems-of.js';
 export { readDataFacts, readOverview, type FullOverview } from './inspect/problems/read-facts.js';
 export { THRESHOLDS } from './inspect/problems/thresholds.js';

@@ -7,6 +7,8 @@ export interface FaultSpec {
   readonly version: number;
   readonly disk?: DiskFaultSpec | undefined;
   readonly clock?: ClockFaultSpec | undefined;
+  /** New connections to this port fail, as behind a firewall. */
+  readonly blockedPort?: number | undefined;
 }
 
 /** The faults to inject into operations on files in the data directory. */

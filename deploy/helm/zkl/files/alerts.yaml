@@ -60,6 +60,18 @@ groups:
             differs. If the problem lasts with all servers up, keep copies of all data directories,
             and report a bug. `zkl status` shows the details.
           runbook_url: '{{ $externalLabels.zkl_sources }}docs/operating/problems.md#zklstatediverged'
+      - alert: ZklDataDirectoryLost
+        expr: zkl_data_directory_lost == 1
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.cluster_id }}: server {{ $labels.server_id }} has lost its data directory'
+          description: >-
+            Do not restart any server yet. Run `zkl backup save rescue.zklb` now: the server sends
+            its data from memory, but exits when it needs its next file. If the directory was only
+            moved or unmounted, put it back. Otherwise restart this server with an empty one and
+            --initial-cluster-state existing, if a majority of the voters still has theirs. If not,
+            restore that backup: see `zkl-server restore --help`. `zkl status` shows the details.
+          runbook_url: '{{ $externalLabels.zkl_sources }}docs/operating/problems.md#zkldatadirectorylost'
       - alert: ZklWritesRefused
         expr: zkl_writes_refused == 1
         labels: { severity: critical }

@@ -56,7 +56,7 @@ function formatGroups(
   const size = newestList(rows)?.members.length ?? rows.length;
   if (groups.length < 2) return formatGroup(rows, size, style, columns, true, problems);
   const silent = rows.filter(({ status }) => status === undefined);
-  const first = `THESE SERVERS FORM ${groups.length} SEPARATE CLUSTERS, with different cluster UUIDs: decide which cluster is the right one, and check the addresses and data directories of the other servers`;
+  const first = `THESE SERVERS FORM ${groups.length} SEPARATE CLUSTERS, with different cluster UUIDs: first check the addresses that you gave; if all should form one cluster, decide which is the right one`;
   return [
     style.bad(wrap(first, columns ?? Infinity)),
     ...restoreNote(groups).map((note) => wrap(note, columns ?? Infinity)),

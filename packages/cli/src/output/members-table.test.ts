@@ -65,7 +65,7 @@ test("warns if a member lacks the others' policy", () => {
   const warnings = (...digests: string[]): string[] => {
     const members = digests.map((policyDigest, at) => {
       const security = { policyDigest, reloadsFailed: [], tlsMode: 'off' };
-      const status = { serverId: at + 1, security, digests: [] } as unknown as ServerStatus;
+      const status = { serverId: at + 1, security, digests: [], peers: [] } as unknown as ServerStatus;
       return { ...member(at + 1), status, absence: undefined, joining: false };
     });
     const facts = { members, leaderId: 1, failuresTolerated: 1, nowMs: 0, reports: [], level: undefined, data: '' };

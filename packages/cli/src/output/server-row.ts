@@ -17,6 +17,8 @@ export interface ServerRow {
   readonly isTokenWithheld?: boolean;
   /** The server has refused the connection with `TOO_MANY_CONNECTIONS`. */
   readonly isAtConnectionLimit?: boolean;
+  /** What that refusal says about the limit. */
+  readonly limitHint?: string | undefined;
 }
 
 export function statusesOf(rows: readonly ServerRow[]): ServerStatus[] {

@@ -16,7 +16,7 @@ interface Look {
 function awaitedAfter(...looks: Look[]): (string | undefined)[] {
   const wait = new CatchUpWait();
   return looks.map(({ committedZxid = 10n, epoch = 1, isChanging = false, third = {}, counts = true }, at) => {
-    const peers = [2, 3].map((serverId) => ({ serverId, synced: true }));
+    const peers = [2, 3].map((serverId) => ({ serverId, synced: true, connected: true }));
     const usual = { serving: true, notServing: '', epoch, committedZxid, appliedZxid: committedZxid, peers };
     const members = [1, 2, 3].map((serverId) => ({
       serverId,

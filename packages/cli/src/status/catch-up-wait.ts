@@ -1,5 +1,5 @@
 import type { ServerStatus } from '@zkl/client-sdk';
-import type { MemberFacts } from '@zkl/client-sdk/internal/problems';
+import { indispensableVotersOf, type MemberFacts } from '@zkl/client-sdk/internal/problems';
 import type { ClusterStatus } from './read-status.js';
 
 /**
@@ -34,6 +34,9 @@ export class CatchUpWait {
     const awaited = members.flatMap((member) => awaitedOf(member, leader) ?? []);
     if (awaited.length > 0) return awaited.join(', and for ');
     if (isChanging) return 'the membership change to end';
+    const needed = indispensableVotersOf(facts);
+    if (needed.length > 0)
+      return `the voters to reach each other, because they may have no quorum without server ${needed.join(' or ')}`;
     this.#first = first?.epoch === leader.epoch ? first : { epoch: leader.epoch, zxid: leader.committedZxid, endedMs };
     const { zxid } = this.#first;
     const behind = members.filter(({ status }) => (status?.appliedZxid ?? 0n) < zxid);

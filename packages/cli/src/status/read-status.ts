@@ -64,9 +64,11 @@ export async function readStatus(client: Client, options: ReadStatusOptions): Pr
   const rowOf = async (report: (typeof reports)[number]): Promise<ServerRow> => {
     const { address, serverId: id } = report;
     if (report.kind === 'failed') {
-      const isTokenWithheld = partsOf(report.error).variant === 'clearText';
+      const { variant, hint, message } = partsOf(report.error);
+      const isTokenWithheld = variant === 'clearText';
       const isAtConnectionLimit = report.error.code === 'TOO_MANY_CONNECTIONS';
-      return { id, address, status: undefined, absence: report.error.message, isTokenWithheld, isAtConnectionLimit };
+      const limit = { isAtConnectionLimit, limitHint: isAtConnectionLimit ? (hint ?? message) : undefined };
+      return { id, address, status: undefined, absence: report.error.message, isTokenWithheld, ...limit };
     }
     const asked = { endpoint: address, signal, timeoutMs: FOLLOW_UP_TIMEOUT_MS };
     const memberList = await client.cluster.members(asked).catch(() => undefined);
@@ -101,6 +103,7 @@ export async function readStatus(client: Client, options: ReadStatusOptions): Pr
     nowMs: Date.now(),
     reports: completed ?? overview?.reports ?? [],
     level: overview?.level,
+    duplicateIds: duplicateIdsOf(rows),
     data,
     ...(groups.length > 1 && { separateClusters: groups }),
   };
@@ -119,7 +122,7 @@ async function withLateReports(
 ): Promise<FullOverview['reports']> {
   const asked = statuses.map(async ({ serverId, address, serving }) => {
     const first = reports.find((report) => report.serverId === serverId);
-    if (first !== undefined && first.diagnostics?.diskSizeBytes !== 0) return [];
+    if (first !== undefined && !isUnmeasured(first)) return [];
     if (asksAgain !== 'all' && !(asksAgain === 'serving' && serving && first === undefined)) return [];
     if (first !== undefined) await delay(DISK_WAIT_MS, undefined, { signal }).catch(() => undefined);
     const own = await readOverview(client, { signal, address, timeoutMs: FOLLOW_UP_TIMEOUT_MS }).catch(() => undefined);
@@ -127,6 +130,18 @@ async function withLateReports(
   });
   const late = (await Promise.all(asked)).flat();
   return [...new Map([...reports, ...late].map((report) => [report.serverId, report])).values()];
+}
+
+function isUnmeasured({ diagnostics }: FullOverview['reports'][number]): boolean {
+  if (diagnostics === undefined || diagnostics.directoryFault) return false;
+  return diagnostics.diskSizeBytes === 0 || diagnostics.directoryFault === undefined;
+}
+
+function duplicateIdsOf(rows: readonly ServerRow[]): NonNullable<ClusterFacts['duplicateIds']> {
+  const asked = rows.filter(({ status, via }) => status !== undefined && via === undefined);
+  return [...new Set(statusesOf(asked).map(({ serverId }) => serverId))]
+    .map((serverId) => ({ serverId, addresses: asked.flatMap((row) => (row.id === serverId ? row.address : [])) }))
+    .filter(({ addresses }) => addresses.length > 1);
 }
 
 /**
@@ -147,14 +162,14 @@ function quorumOf(rows: readonly ServerRow[], overview: FullOverview | undefined
   const leaderId = (witness?.role === 'leading' ? witness.serverId : witness?.leaderId) ?? 0;
   // Only the leader's list has the health of the members.
   const list: Pick<ClusterMembers, 'members' | 'changing' | 'failuresTolerated'> | undefined =
-    rows.find(({ id }) => id === leaderId)?.memberList ??
+    rows.find(({ id, status }) => id === leaderId && status?.serving)?.memberList ??
     (overview?.failuresTolerated === undefined ? newestList(rows) : overview);
   const factsOf = (serverId: number, address: string): Omit<MemberFacts, 'role' | 'health' | 'joining'> => {
-    const status = statuses.find((each) => each.serverId === serverId);
-    const isAtConnectionLimit = rows.some(
-      (row) => row.isAtConnectionLimit && (row.id === serverId || row.address === address),
-    );
-    return { serverId, address, status, absence: status ? undefined : 'noResponse', isAtConnectionLimit };
+    const withId = statuses.filter((each) => each.serverId === serverId);
+    const status = withId.find(({ serving }) => serving) ?? withId[0];
+    const refusing = rows.find((row) => row.isAtConnectionLimit && (row.id === serverId || row.address === address));
+    const limit = { isAtConnectionLimit: refusing !== undefined, limitHint: refusing?.limitHint };
+    return { serverId, address, status, absence: status ? undefined : 'noResponse', ...limit };
   };
   const members =
     list?.members.map(({ serverId, address, role, wantsVote, health }): MemberFacts => ({

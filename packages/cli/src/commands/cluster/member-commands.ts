@@ -1,4 +1,5 @@
 import type { ClusterMembers, Member } from '@zkl/client-sdk';
+import type { FullOverview } from '@zkl/client-sdk/internal/problems';
 import { identifyEndpoints } from '../../cluster/identify-endpoints.js';
 import { preferLeadersList } from '../../cluster/leaders-list.js';
 import { spellCommand } from '../../framework/command-line.js';
@@ -56,18 +57,21 @@ export const memberCommands: readonly CommandSpec[] = [
 ];
 
 async function listMembers(context: Context): Promise<void> {
+  const { connection, output } = context;
   const list = await readMembers(context);
-  await showMembers(context, 'members', list);
-  const { connection, output, signal } = context;
-  if (list.leaderId === 0 || output.json) return;
-  const client = await connection.client();
-  const call = { signal, timeoutMs: LEADER_TIMEOUT_MS };
-  // Unlike the member list, the overview needs release 0.3 and `observe`. A refusal is audited.
-  const identity = await client.cluster.whoami(call).catch(() => undefined);
-  if (identity?.policyEnforced && !identity.clusterRights.includes('observe')) return;
-  const { problemsOf, readOverview } = await import('@zkl/client-sdk/internal/problems');
-  const overview = await readOverview(client, call).catch(() => undefined);
-  if (overview === undefined) return;
+  const { problemsOf, toleratedFailuresOf } = await import('@zkl/client-sdk/internal/problems');
+  const overview = list.leaderId === 0 ? undefined : await overviewIfAllowed(context, list);
+  let { failuresTolerated } = list;
+  if (failuresTolerated !== undefined && overview !== undefined) {
+    // The leader counts only its own connections, but the next election needs the others too.
+    const members = list.members.map((member) => ({
+      ...{ ...member, joining: false, absence: undefined },
+      status: overview.members.find(({ status }) => status?.serverId === member.serverId && status.serving)?.status,
+    }));
+    failuresTolerated = toleratedFailuresOf({ ...list, members });
+  }
+  await showMembers(context, 'members', { ...list, failuresTolerated });
+  if (overview === undefined || output.json) return;
   const statuses = overview.members.flatMap(({ status }) => status ?? []);
   const facts = { ...overview, data: 'it is not about the members', isLocal: await connection.isLocal() };
   const problems = problemsOf(facts, (command) => spellCommand(context, command));
@@ -76,6 +80,21 @@ async function listMembers(context: Context): Promise<void> {
   if (overview.leaderId === 0) return;
   // Scripts count and search the lines of the list, and a problem also names servers and roles.
   if (problems.length > 0) output.note(formatProblems(problems, output.style, output.columns).join('\n'));
+}
+
+/** Unlike the member list, the overview needs release 0.3 and `observe`. A refusal is audited. */
+async function overviewIfAllowed(
+  { connection, signal }: Context,
+  list: ClusterMembers,
+): Promise<FullOverview | undefined> {
+  const client = await connection.client();
+  const call = { signal, timeoutMs: LEADER_TIMEOUT_MS };
+  const identity = await client.cluster.whoami(call).catch(() => undefined);
+  if (identity?.policyEnforced && !identity.clusterRights.includes('observe')) return undefined;
+  const { readOverview } = await import('@zkl/client-sdk/internal/problems');
+  // A follower may not reach all the others.
+  const address = list.members.find(({ serverId: id }) => id === list.leaderId && id === list.serverId)?.address;
+  return readOverview(client, { ...call, address }).catch(() => undefined);
 }
 
 /** Prints the member list, with these fields added to its JSON form. */

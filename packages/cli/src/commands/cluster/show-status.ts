@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Client } from '@zkl/client-sdk';
-import { notCheckedOf, observationsOf, PROBLEMS, problemsOf, watchLagsOf } from '@zkl/client-sdk/internal/problems';
+import { notCheckedOf, observationsOf, PROBLEMS, problemsOf, serverNotesOf } from '@zkl/client-sdk/internal/problems';
 import { onAbort } from '@zkl/client-sdk/signals';
 import { CatchUpWait } from '../../status/catch-up-wait.js';
 import { readStatus } from '../../status/read-status.js';
@@ -63,8 +63,8 @@ export async function showStatus(context: Context, flags: StatusFlags): Promise<
   const isAside = !isCheck && !output.isTerminal;
   showRows(output, 'status', rows, isAside ? [] : problems);
   if (isAside && problems.length > 0) output.note(formatProblems(problems, output.style).join('\n'));
-  const lags = isCheck ? [] : watchLagsOf(facts, formatSpan);
-  if (lags.length > 0) output.note(['', ...lags].join('\n'));
+  const serverNotes = isCheck ? [] : serverNotesOf(facts, formatSpan);
+  if (serverNotes.length > 0) output.note(['', ...serverNotes].join('\n'));
   const notChecked = notCheckedOf(facts);
   const hasFailed = problems.length > 0 || notChecked.some(({ failed }) => failed);
   if (isCheck) {

@@ -57,7 +57,9 @@ export class Cluster implements ClusterApi {
     const reports = await Promise.all(
       this.#servers().map((endpoint) => this.#report(endpoint, { ...copyOptions(options), timeoutMs: remainingMs })),
     );
-    return onePerServer(reports).sort((a, b) => (a.serverId ?? Infinity) - (b.serverId ?? Infinity));
+    return onePerServer(reports, performance.now() - startedAtMs).sort(
+      (a, b) => (a.serverId ?? Infinity) - (b.serverId ?? Infinity),
+    );
   }
 
   async whoami(options: CallOptions = {}, extra?: unknown): Promise<Identity> {
@@ -202,9 +204,10 @@ export class Cluster implements ClusterApi {
 
 /**
  * Behind a mapped port a server has two addresses, and only its response shows that. Servers of
- * different clusters may have the same id, and a failed report does not name its cluster.
+ * different clusters may have the same id, and a failed report does not name its cluster. A copy
+ * of a server differs only in its uptime, by more than the time in which all reports were made.
  */
-function onePerServer(reports: readonly ServerStatusReport[]): ServerStatusReport[] {
+function onePerServer(reports: readonly ServerStatusReport[], elapsedMs: number): ServerStatusReport[] {
   const answered = reports.filter((report) => report.kind === 'ok');
   const isOneCluster = new Set(answered.flatMap(({ status }) => status.history ?? [])).size < 2;
   return reports.filter((report) => {
@@ -212,7 +215,9 @@ function onePerServer(reports: readonly ServerStatusReport[]): ServerStatusRepor
       ({ serverId, status }) =>
         serverId === report.serverId &&
         (report.kind === 'ok'
-          ? status.history === report.status.history && status.clusterId === report.status.clusterId
+          ? status.history === report.status.history &&
+            status.clusterId === report.status.clusterId &&
+            Math.abs(status.uptimeMs - report.status.uptimeMs) <= elapsedMs + 1
           : isOneCluster),
     );
     return (first ?? report) === report;

@@ -17,7 +17,10 @@ const warning = (remedy: string): ProblemKind => ({ severity: 'warning', remedy 
 /** The problems that `zkl status` finds, in the order in which it lists them. */
 export const PROBLEMS = {
   ZklSeparateClusters: critical(
-    'Decide which cluster has the right data. Stop the other servers, move their data directories away, and start them with the members of that cluster and --initial-cluster-state existing.',
+    'First check the addresses: if one of your endpoints belongs to another cluster, such as staging, remove it and change nothing on the servers. Only if all these servers should form one cluster, decide which has the right data. Stop the other servers, move their data directories away, and start them with the members of that cluster and --initial-cluster-state existing.',
+  ),
+  ZklDataDirectoryLost: critical(
+    'Do not restart any server yet. Run `zkl backup save rescue.zklb` now: the server sends its data from memory, but exits when it needs its next file. If the directory was only moved or unmounted, put it back. Otherwise restart this server with an empty one and --initial-cluster-state existing, if a majority of the voters still has theirs. If not, restore that backup: see `zkl-server restore --help`.',
   ),
   ZklNoLeader: critical(
     'Start the servers that are down, with their data directories. If they are running, look for still_not_serving in their logs, and repair the network between them. If a majority of the data directories is lost, see `zkl-server restore --help`.',
@@ -34,6 +37,9 @@ export const PROBLEMS = {
   ZklNextLossStops: critical('Bring back or replace the missing server first. Until then, do not restart another one.'),
   ZklServerAway: warning(
     'If the server is down, start it with its data directory. Otherwise check that its process is not frozen, and read its log for a problem of its network or disk. Only if it is lost for good, run `zkl members remove ID`, and start a new server with --join.',
+  ),
+  ZklVotersDisconnected: warning(
+    'Repair the network between them, in both directions: the events peer_dial_failed and peer_refused in their logs name the cause. Until then, run `zkl status --wait` before you stop any server.',
   ),
   ZklNotServing: warning(
     'Wait if the server is starting or catching up. Otherwise fix the reason that its /readyz and the event still_not_serving in its log give. Stop a server that was removed, or restart it to join again.',

@@ -11,6 +11,8 @@ export interface MemberFacts extends Pick<
   readonly status: ServerStatus | undefined;
   /** It runs, but has refused the request for its status with `TOO_MANY_CONNECTIONS`. */
   readonly isAtConnectionLimit?: boolean;
+  /** What that refusal says about the limit. */
+  readonly limitHint?: string | undefined;
 }
 
 /** The members and their leader, which is all that the state of the quorum depends on. */
@@ -32,6 +34,10 @@ export interface ServerReport {
   readonly diagnostics: Diagnostics | undefined;
   /** Why it has lost its leadership, for each recent time, oldest first. */
   readonly lostLeaderships: readonly string[];
+  /** For how long it has served without a change of its role or epoch. 0 if it does not serve. */
+  readonly servingMs?: number;
+  /** The epoch in which this process first served. */
+  readonly firstEpoch?: number | undefined;
 }
 
 /** The problems in the data, with paths as the client sees them. */
@@ -48,6 +54,8 @@ export interface ClusterFacts extends QuorumFacts {
   readonly formerMembers?: readonly number[];
   /** The ids of the responding servers by cluster UUID, if they have more than one. */
   readonly separateClusters?: readonly (readonly number[])[];
+  /** The ids with which more than one server responds, and their addresses. */
+  readonly duplicateIds?: readonly { readonly serverId: number; readonly addresses: readonly string[] }[];
   /** The cluster is one of `zkl cluster start`, whose commands can start its servers. */
   readonly isLocal?: boolean;
 }

@@ -22,7 +22,7 @@ const OF_STATUS: readonly ProblemName[] = [
   'ZklOpenToEverybody',
   'ZklPoliciesDiffer',
 ];
-const AFTER_RELEASE_0_11: readonly ProblemName[] = ['ZklInodesRunOut', 'ZklOverloaded'];
+const AFTER_RELEASE_0_11: readonly ProblemName[] = ['ZklInodesRunOut', 'ZklOverloaded', 'ZklDataDirectoryLost'];
 const OF_DIAGNOSTICS: readonly ProblemName[] = [
   'ZklDiskHangs',
   'ZklDiskFillsUp',
@@ -54,12 +54,12 @@ export function notCheckedOf(facts: ClusterFacts): NotChecked[] {
   const reportOf = (id: number): ClusterFacts['reports'][number] | undefined =>
     reports.find(({ serverId }) => serverId === id);
   addServers(
-    [...OF_STATUS, ...OF_DIAGNOSTICS, 'ZklLeaderChanges'],
+    [...OF_STATUS, ...OF_DIAGNOSTICS, 'ZklLeaderChanges', 'ZklVotersDisconnected'],
     'no status from',
     idsOf(({ status }) => status === undefined),
   );
   addServers(
-    [...OF_DIAGNOSTICS, 'ZklMemoryFillsUp', 'ZklLeaderChanges', 'ZklCertificateEnds'],
+    [...OF_DIAGNOSTICS, 'ZklMemoryFillsUp', 'ZklLeaderChanges', 'ZklCertificateEnds', 'ZklVotersDisconnected'],
     'no report in time from',
     idsOf(({ serverId, status }) => status !== undefined && reportOf(serverId) === undefined),
   );
@@ -76,6 +76,14 @@ export function notCheckedOf(facts: ClusterFacts): NotChecked[] {
     ),
   );
   addServers(
+    ['ZklDataDirectoryLost'],
+    'release 0.12, or a slow disk, on',
+    idsOf(({ serverId }) => {
+      const diagnostics = reportOf(serverId)?.diagnostics;
+      return diagnostics?.loopStalls !== undefined && diagnostics.directoryFault === undefined;
+    }),
+  );
+  addServers(
     ['ZklClockSkew'],
     'release 0.6 or earlier on',
     idsOf(({ status }) => status !== undefined && status.clock === undefined),
@@ -90,10 +98,15 @@ export function notCheckedOf(facts: ClusterFacts): NotChecked[] {
   if (reports.length === 0 && hasOverview)
     gaps.push({ names: OF_DIAGNOSTICS, reason: 'the request for the overview has failed', failed: true });
   if (level === undefined) gaps.push({ names: ['ZklLevelBehind'], reason: 'no server reported the feature level' });
+  return [...gaps, ...gapsInData(data)];
+}
+
+function gapsInData(data: ClusterFacts['data']): NotChecked[] {
   if (typeof data === 'string') {
     const failed = data.startsWith(REQUEST_FAILED);
-    return [...gaps, { names: ['ZklQuotaFull', 'ZklDeadlock', ...OF_JOBS], reason: data, ...(failed && { failed }) }];
+    return [{ names: ['ZklQuotaFull', 'ZklDeadlock', ...OF_JOBS], reason: data, ...(failed && { failed }) }];
   }
+  const gaps: NotChecked[] = [];
   if (!data.jobsChecked)
     gaps.push({ names: OF_JOBS, reason: 'the server has not finished its scan of the jobs', failed: true });
   if (!data.locksChecked)

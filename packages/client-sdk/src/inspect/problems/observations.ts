@@ -1,5 +1,9 @@
 import { escapeControls } from '../escape-controls.js';
 import type { ClusterFacts } from './facts.js';
+import { THRESHOLDS } from './thresholds.js';
+
+/** The servers of a new cluster start within about this time of each other. */
+const START_SPREAD_MS = 30_000;
 
 /**
  * What may explain an incident, but is no problem by itself: a standby looks like the waiter of a
@@ -25,11 +29,28 @@ export function observationsOf(facts: ClusterFacts, span: (ms: number) => string
   }
   if (reports.some(({ diagnostics }) => diagnostics?.loopStalls === undefined))
     lines.push('not checked on servers of release 0.11 or earlier: waits for locks, refused credentials');
-  return [...watchLagsOf(facts, span), ...lines.map(escapeControls)];
+  return [...serverNotesOf(facts, span), ...lines.map(escapeControls)];
 }
 
-/** The observations about servers that have been sending watch events late for a while. */
-export function watchLagsOf({ reports }: ClusterFacts, span: (ms: number) => string): string[] {
+/** The observations that `zkl status` prints even without `--check`. */
+export function serverNotesOf(facts: ClusterFacts, span: (ms: number) => string): string[] {
+  return [...recentStartsOf(facts, span), ...watchLagsOf(facts, span)];
+}
+
+/** A crash leaves no other trace in a status. The first start of a cluster is not worth a note. */
+function recentStartsOf({ members, reports }: ClusterFacts, span: (ms: number) => string): string[] {
+  const statuses = members.flatMap(({ status }) => status ?? []);
+  const longestMs = Math.max(...statuses.map(({ uptimeMs }) => uptimeMs));
+  const recent = statuses.filter(({ serverId, uptimeMs }) => {
+    const { firstEpoch = 0 } = reports.find((report) => report.serverId === serverId) ?? {};
+    return uptimeMs < THRESHOLDS.recentStartMs && (firstEpoch > 1 || longestMs - uptimeMs > START_SPREAD_MS);
+  });
+  if (recent.length === 0) return [];
+  const starts = recent.map(({ serverId, uptimeMs }) => `server ${serverId} started ${span(uptimeMs)} ago`);
+  return [`${starts.join(', ')}; if that was no planned start or restart, the log before it says why`];
+}
+
+function watchLagsOf({ reports }: ClusterFacts, span: (ms: number) => string): string[] {
   return reports
     .toSorted((a, b) => a.serverId - b.serverId)
     .flatMap(({ serverId, diagnostics }) => {

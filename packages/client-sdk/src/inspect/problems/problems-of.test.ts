@@ -5,13 +5,14 @@ import type { ClusterLevel, ServerStatus } from '../../base/api/cluster-results.
 import type { ClusterFacts, MemberFacts } from './facts.js';
 import { notCheckedOf } from './not-checked.js';
 import { observationsOf } from './observations.js';
+import { indispensableVotersOf, toleratedFailuresOf } from './peer-links.js';
 import { problemsOf } from './problems-of.js';
 
 const GIB = 2 ** 30;
 
 function up(serverId: number, role: MemberFacts['role'] = 'voter'): MemberFacts {
   const status = {
-    ...{ serverId, role: 'following', serving: true, notServing: '', writesRefused: '' },
+    ...{ serverId, role: 'following', serving: true, notServing: '', writesRefused: '', peers: [] },
     ...{ digests: [], digest: 'a', digestZxid: 1n, clock: { offsetMs: 0, writesAheadMs: 0 } },
   } as unknown as ServerStatus;
   const health = { counts: true, lagBytes: 0, silentMs: 0 };
@@ -29,7 +30,13 @@ function reportsOf(
   fields: Omit<MessageInitShape<typeof DiagnosticsSchema>, '$typeName'> = {},
   lost = 0,
 ): ClusterFacts['reports'] {
-  const diagnostics = create(DiagnosticsSchema, { diskFreeBytes: GIB, diskSizeBytes: GIB, loopStalls: {}, ...fields });
+  const diagnostics = create(DiagnosticsSchema, {
+    diskFreeBytes: GIB,
+    diskSizeBytes: GIB,
+    loopStalls: {},
+    directoryFault: '',
+    ...fields,
+  });
   return [
     { serverId: 1, dataBytes: 1, dataBytesMax: 0, diagnostics, lostLeaderships: Array<string>(lost).fill('why') },
   ];
@@ -95,6 +102,7 @@ it.each<[string, Partial<ClusterFacts>, string[]]>([
     { members: [full(1), up(2), down(3)], leaderId: 0 },
     ['ZklNoLeader', 'ZklClientLimited'],
   ],
+  ['a deleted directory', { reports: reportsOf({ directoryFault: 'is gone' }) }, ['ZklDataDirectoryLost']],
   ['a CA that expires', { reports: reportsOf({ authorityExpiresAtMs: 86_400_000 }) }, ['ZklCertificateEnds']],
 ])('%s', (_, fields, names) => {
   expect(problemsOf(factsOf(fields)).map(({ name }) => name)).toEqual(names);
@@ -126,6 +134,7 @@ it('says what it could not check', () => {
   ]);
   expect(reasonsOf({ reports: reportsOf({ diskSizeBytes: 0 }) })).toEqual(['the disk was not measured on server 1']);
   expect(reasonsOf({ reports: reportsOf({ loopStalls: undefined }) })).toEqual(['release 0.11 on server 1']);
+  expect(reasonsOf({ reports: reportsOf({ directoryFault: undefined }) })).toEqual([expect.stringContaining('0.12')]);
   expect(reasonsOf({ data: dataOf({ jobsChecked: false, locksChecked: false, isPartial: true }) })).toHaveLength(3);
 });
 
@@ -166,4 +175,61 @@ it('mentions late watch events, which are no problem', () => {
   expect(observationsOf(facts, (ms) => `${ms} ms`)).toEqual([
     'server 1 has sent watch events late for 20000 ms, now by 3000 ms; caller a\\u{202e} has the most watches there (400)',
   ]);
+});
+
+/** A cluster that its last server leads, in which `a>b` says that a reports no connection to b. */
+function withCuts(size: number, cuts: string, servingMs = 60_000): ClusterFacts {
+  const ids = Array.from({ length: size }, (_, at) => at + 1);
+  const members = ids.map((id) => {
+    const peers = ids.map((serverId) => ({ serverId, connected: !cuts.includes(`${id}>${serverId}`) }));
+    return { ...up(id), status: { ...up(id).status, peers } as unknown as ServerStatus };
+  });
+  const reports = ids.map((serverId) => ({
+    ...reportsOf()[0]!,
+    serverId,
+    servingMs: serverId > 1 ? 60_000 : servingMs,
+  }));
+  return factsOf({ members, leaderId: size, reports });
+}
+
+it.each<[number, string, number, number[]]>([
+  [3, '', 1, []],
+  [3, '1>2', 1, []],
+  [3, '1>2 2>1', 0, [3]],
+  [5, '1>2 2>1', 1, []],
+  [5, '1>2 2>1 1>3 3>1', 1, []],
+  [7, '1>2 2>1', 2, []],
+  [5, '1>3 3>1 1>4 4>1 2>3 3>2 2>4 4>2', 0, [5]],
+])('%i voters with the cuts "%s" tolerate %i failures', (size, cuts, tolerated, needed) => {
+  const facts = withCuts(size, cuts);
+  expect([toleratedFailuresOf(facts), indispensableVotersOf(facts)]).toEqual([tolerated, needed]);
+  expect(problemsOf(facts).map(({ name }) => name)).toEqual(cuts.length > 3 ? ['ZklVotersDisconnected'] : []);
+});
+
+it('gives a server that has just begun to serve time to connect, but does not rely on it', () => {
+  const facts = withCuts(3, '1>2 2>1', 9_000);
+  expect([problemsOf(facts), indispensableVotersOf(facts)]).toEqual([[], [3]]);
+});
+
+it('relies on one report of a cut if the other server is too busy to report', () => {
+  const facts = withCuts(3, '1>2');
+  const members = facts.members.with(1, { ...facts.members[1]!, status: undefined });
+  expect(toleratedFailuresOf({ ...facts, members })).toBe(0);
+});
+
+it('does not count an observer that reaches only the leader', () => {
+  const facts = withCuts(4, '1>2 2>1');
+  const members = facts.members.with(0, { ...facts.members[0]!, role: 'observer' });
+  expect(problemsOf({ ...facts, members })).toEqual([]);
+});
+
+it.each<[string, number[], number, string | undefined]>([
+  ['a new cluster', [5_000, 9_000], 1, undefined],
+  ['a restarted follower', [5_000, 900_000], 1, 'server 1 started 5000 ago;'],
+  ['the only server, restarted', [5_000], 2, 'server 1 started 5000 ago;'],
+  ['a restart long ago', [400_000, 900_000], 2, undefined],
+])('notes a recent start: %s', (_, uptimes, firstEpoch, note) => {
+  const members = uptimes.map((uptimeMs, at) => ({ ...up(at + 1), status: { ...up(at + 1).status!, uptimeMs } }));
+  const facts = factsOf({ members, reports: [{ ...reportsOf()[0]!, firstEpoch }] });
+  expect(observationsOf(facts, String)).toEqual(note === undefined ? [] : [expect.stringContaining(note)]);
 });

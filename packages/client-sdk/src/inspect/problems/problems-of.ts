@@ -8,6 +8,7 @@ import { shellWord } from '../shell-word.js';
 import { pageOf, PROBLEMS, type ProblemName, type Severity } from './catalog.js';
 import { dataSizeOf } from './data-size.js';
 import type { ClusterFacts, DataFacts, MemberFacts, ServerReport } from './facts.js';
+import { disconnectedVotersOf, indispensableVotersOf } from './peer-links.js';
 import { isLeaderUnknown, isServing, majorityOf, memberStateOf, spareVotersOf } from './quorum.js';
 import { THRESHOLDS } from './thresholds.js';
 
@@ -76,6 +77,8 @@ function findAll(facts: ClusterFacts): Found[] {
     ...findings.flatMap(({ name, servers, note: [message] }) => (name ? { name, servers, message } : [])),
     ...(isLeaderUnknown(facts) ? [] : facts.leaderId === 0 ? noLeader(facts) : missingMembers(facts)),
     ...connectionLimits(facts.members),
+    ...disconnectedVoters(facts),
+    ...duplicates(facts),
     ...(facts.formerMembers ?? []).map((id): Found => ({
       name: 'ZklNotServing',
       servers: [id],
@@ -123,10 +126,42 @@ function connectionLimits(members: readonly MemberFacts[]): Found[] {
     .map((member) => ({
       name: 'ZklClientLimited',
       servers: member.serverId === 0 ? [] : [member.serverId],
-      message: `${located(member)} runs, but refuses this client, having reached a limit on connections`,
+      message: `${located(member)} runs, but refuses this client, having reached a limit on connections${member.limitHint ? `. ${member.limitHint}` : ''}`,
       remedy:
-        'The event client_limited in its log names who holds the most connections: stop or fix that application. If the load is intended, raise limits.connectionsMax or limits.connectionsPerAddressMax.',
+        'The event client_limited in its log names who holds the most connections: stop or fix that application. If the load is intended, raise the limit that this event names.',
     }));
+}
+
+/** After a start, a join or an election, a server may serve before it reaches all the others. */
+function disconnectedVoters(facts: ClusterFacts): Found[] {
+  const hasHadTime = (id: number): boolean =>
+    facts.reports.some(({ serverId, servingMs = 0 }) => serverId === id && servingMs > THRESHOLDS.connectMsMax);
+  const pairs = disconnectedVotersOf(facts).filter((pair) => pair.every(hasHadTime));
+  if (pairs.length === 0) return [];
+  const needed = indispensableVotersOf(facts);
+  const effect =
+    needed.length === 0
+      ? 'the cluster may tolerate fewer failures'
+      : `the cluster may stop serving without server ${needed.join(' or ')}`;
+  const who = pairs.map(([one, other]) => `servers ${one} and ${other}`).join(', and ');
+  const servers = [...new Set(pairs.flat())].sort((a, b) => a - b);
+  return [{ name: 'ZklVotersDisconnected', servers, message: `${who} cannot reach each other, so ${effect}` }];
+}
+
+function duplicates({ duplicateIds = [], members }: ClusterFacts): Found[] {
+  return duplicateIds.map(({ serverId, addresses }) => {
+    const expected = members
+      .filter(({ address }) => addresses.includes(address))
+      .map((member) => `server ${member.serverId} at ${member.address}`);
+    const list = expected.length === 0 ? '' : `; the member list has ${expected.join(', and ')}`;
+    return {
+      name: 'ZklNotServing',
+      servers: [serverId],
+      message: `${addresses.length} servers have the id ${serverId}, at ${addresses.join(' and ')}${list}`,
+      remedy:
+        'Stop the one that is not at the address that `zkl members` shows for this id. If it should be another member, correct its serverId, and start it with the data directory of that member, or with an empty one and --initial-cluster-state existing.',
+    };
+  });
 }
 
 function missingMembers(facts: ClusterFacts): Found[] {
@@ -136,6 +171,8 @@ function missingMembers(facts: ClusterFacts): Found[] {
     const { serverId, status } = member;
     const servers = [serverId];
     if (status === undefined) {
+      // Its address responds with the id of another server, which is a problem of its own.
+      if (facts.duplicateIds?.some(({ addresses }) => addresses.includes(member.address))) return [];
       const remedy = isLocal ? 'Start it with `zkl cluster restart ID`.' : undefined;
       return [{ name: 'ZklServerAway', servers, message: `${located(member)} does not respond`, remedy }];
     }
@@ -173,6 +210,7 @@ function ofServer(serverId: number, diagnostics: Diagnostics, nowMs: number): Fo
   const found: Found[] = [];
   const add = (name: ProblemName, text: string, id = serverId): void =>
     void found.push({ name, servers: [id], message: `server ${id}: ${text}` });
+  if (diagnostics.directoryFault) add('ZklDataDirectoryLost', diagnostics.directoryFault);
   const hasEnough = diagnostics.isForDevelopment && free > DEVELOPMENT_FREE_BYTES_MIN;
   if (free < size * THRESHOLDS.diskFreeShareMin && !hasEnough) {
     const percent = Math.ceil((100 * (size - free)) / size);

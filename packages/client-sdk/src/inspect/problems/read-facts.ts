@@ -26,13 +26,19 @@ export function readOverview(client: Client, { address, ...options }: ReadFactsO
   const { clusterAccess: access } = callerOf(client);
   const result = (reply: OverviewResponse): FullOverview => ({
     ...toOverview(reply),
-    reports: reply.reports.map(({ status, dataBytes, dataBytesMax, diagnostics, roleChanges }) => ({
-      serverId: status?.serverId ?? 0,
-      dataBytes: Number(dataBytes),
-      dataBytesMax: Number(dataBytesMax),
-      diagnostics,
-      lostLeaderships: lostLeadershipsOf(roleChanges, status?.nowMs || reply.nowMs),
-    })),
+    reports: reply.reports.map(({ status, dataBytes, dataBytesMax, diagnostics, roleChanges }) => {
+      const nowMs = status?.nowMs || reply.nowMs;
+      const last = roleChanges.at(-1);
+      return {
+        serverId: status?.serverId ?? 0,
+        dataBytes: Number(dataBytes),
+        dataBytesMax: Number(dataBytesMax),
+        diagnostics,
+        lostLeaderships: lostLeadershipsOf(roleChanges, nowMs),
+        servingMs: last?.serving ? nowMs - last.atMs : 0,
+        firstEpoch: roleChanges.find(({ serving }) => serving)?.epoch,
+      };
+    }),
   });
   const question = { method: overview, isNew: true, result };
   const endpoint = access.router.endpoints.find((each) => each.address === address);

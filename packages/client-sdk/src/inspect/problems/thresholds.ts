@@ -12,6 +12,10 @@ export const THRESHOLDS = {
   /** Far above the delay of a status response, and above the error of synchronized clocks. */
   clockSkewMsMax: 5_000,
   certificateLeftMsMin: 14 * 86_400_000,
+  /** Two voters that have both served for this long have had time to connect to each other. */
+  connectMsMax: 10_000,
+  /** For how long the start of a server is worth a note. */
+  recentStartMs: 300_000,
   /** As for the log event `write_pending`. */
   pendingWriteMsMax: 5_000,
 } as const;

@@ -8,7 +8,7 @@ import { isSafeToStop, lagOf } from './members.js';
 import { layOutRing, RING_WIDTH } from './ring-layout.js';
 
 const status = (fields: Partial<MemberStatus> = {}) =>
-  ({ serving: true, role: 'following', dataBytes: 1, dataBytesMax: 1_000, ...fields }) as MemberStatus;
+  ({ serving: true, role: 'following', dataBytes: 1, dataBytesMax: 1_000, peers: [], ...fields }) as MemberStatus;
 const health = (counts: boolean) => ({ counts, lagBytes: 0, silentMs: 0 });
 
 const UP = { status: status(), health: health(true) };
@@ -62,6 +62,16 @@ describe('a member', () => {
     expect(answers(overviewOf([UP, UP, UP], { failuresTolerated: 0 }))).toEqual([false, false, false]);
     expect(answers(overviewOf([UP, UP, UP], { changing: true }))).toEqual([false, false, false]);
     expect(answers(overviewOf([UP, { absence: 'noResponse' }, DOWN]))).toEqual([false, false, false]);
+    const cutFrom = (serverId: number) => ({
+      ...UP,
+      status: status({ peers: [{ serverId, connected: false } as never] }),
+    });
+    const cut = overviewOf([UP, cutFrom(3), cutFrom(2)]);
+    expect(answers(cut)).toEqual([false, true, true]);
+    expect(summarizeHealth(cut)).toMatchObject({
+      tone: 'warn',
+      details: expect.stringContaining('may stop') as unknown,
+    });
     expect(answers(overviewOf([UP], { leaderId: 0 }))).toEqual([undefined]);
   });
 });

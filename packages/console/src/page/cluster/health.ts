@@ -1,5 +1,12 @@
 import type { Note, Overview } from '@zkl/client-sdk/inspect';
-import { isServing, majorityOf, memberStateOf, spareVotersOf, type MemberState } from '@zkl/client-sdk/internal/health';
+import {
+  isServing,
+  majorityOf,
+  memberStateOf,
+  spareVotersOf,
+  toleratedFailuresOf,
+  type MemberState,
+} from '@zkl/client-sdk/internal/health';
 import type { Problem } from '@zkl/client-sdk/internal/problems';
 import { duration, plural } from '../format.js';
 import { votersOf } from './members.js';
@@ -25,7 +32,8 @@ export function summarizeHealth(overview: Overview): Health {
     members.filter((member) => test(memberStateOf(member, leaderId))).map(({ serverId }) => serverId);
   const serving = idsOf(isServing).length;
   const isComplete = serving === members.length;
-  const tolerated = Math.max(0, spareVotersOf(overview));
+  const tolerated = toleratedFailuresOf(overview);
+  const isLimitedByLinks = tolerated < spareVotersOf(overview);
   const details = [
     sentence(
       idsOf((state) => state === 'unreachable' || state === 'no response'),
@@ -39,15 +47,16 @@ export function summarizeHealth(overview: Overview): Health {
       idsOf((state) => state === 'joining'),
       'joining',
     ),
+    isLimitedByLinks ? 'Some voters cannot reach each other.' : '',
     tolerated === 0
-      ? `If ${votersOf(overview).length === 1 ? 'the leader' : 'one more voter'} fails, all writes stop.`
+      ? `If ${votersOf(overview).length === 1 ? 'the leader' : 'one more voter'} fails, all writes ${isLimitedByLinks ? 'may ' : ''}stop.`
       : `The cluster tolerates ${tolerated}${isComplete ? '' : ' more'} failure${tolerated === 1 ? '' : 's'}.`,
   ];
   const short = `${serving} of ${members.length} up`;
   const up = isComplete ? `All ${serving} servers are up.` : `${serving} of ${members.length} servers are up.`;
   const hasAlarm = overview.digests?.equal === false || overview.notes.some(([, severity]) => severity === 'bad');
   return {
-    tone: isComplete && !hasAlarm ? 'good' : 'warn',
+    tone: isComplete && !hasAlarm && !isLimitedByLinks ? 'good' : 'warn',
     short,
     title: members.length === 1 ? 'The only server is up.' : `${up} Server ${leaderId} is the leader.`,
     details: details.filter((text) => text !== '').join(' '),

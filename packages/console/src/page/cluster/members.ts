@@ -1,6 +1,12 @@
 /** What the cluster page says about one member. */
 import type { MemberOverview, Overview } from '@zkl/client-sdk/inspect';
-import { isServing, memberStateOf, spareVotersOf, type MemberState } from '@zkl/client-sdk/internal/health';
+import {
+  indispensableVotersOf,
+  isServing,
+  memberStateOf,
+  spareVotersOf,
+  type MemberState,
+} from '@zkl/client-sdk/internal/health';
 import { bytes, counterOf, epochOf, plural } from '../format.js';
 
 /** The CSS class that a member is drawn with. */
@@ -29,6 +35,7 @@ export function isSafeToStop(overview: Overview, member: MemberOverview): boolea
   // During a membership change, the quorum of the next member list is needed too.
   if (overview.changing) return false;
   if (member.role === 'observer') return true;
+  if (indispensableVotersOf(overview).includes(member.serverId)) return false;
   const spare = spareVotersOf(overview);
   return isServing(memberStateOf(member, overview.leaderId)) ? spare > 0 : spare >= 0;
 }
