@@ -226,7 +226,6 @@ export type {
 } from './operations.js';
 export { nameHash, nameHashStep, PathScanner, type Name } from './path-scanner.js';
 export { isValidPath } from './paths.js';
-export { pathMistake, tokenMistake } from './credential-mistakes.js';
 export { checkKeyPair, pemBlocks, pemText, readCertificates, readPrivateKey } from './pem.js';
 export { LOCK_ENTRY_PREFIX } from './replies.js';
 export type {

@@ -9,3 +9,4 @@ export { LEVEL_OF_CLOCK_STEPS, LEVEL_OF_IMPLICIT_CONTAINERS } from './levels.js'
 export { SERVER_REMOVED } from './error-codes.js';
 export { misplacedArgument } from './misplaced-argument.js';
 export { mayHoldSecret } from './may-hold-secret.js';
+export { pathMistake, tokenMistake } from './credential-mistakes.js';

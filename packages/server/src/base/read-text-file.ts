@@ -1,6 +1,6 @@
 import { readFileSync, statSync, type Stats } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
-import { pathMistake } from '@zkl/wire';
+import { pathMistake } from '@zkl/wire/internal';
 import { ServerError } from './server-error.js';
 import { decodeText } from './decode-text.js';
 

@@ -1,7 +1,6 @@
 import { hostname } from 'node:os';
 import type { ServerId } from '@zkl/consensus';
-import { pathMistake } from '@zkl/wire';
-import { mayHoldSecret } from '@zkl/wire/internal';
+import { mayHoldSecret, pathMistake } from '@zkl/wire/internal';
 import type { z } from 'zod';
 import { checkAliases, mergeAliases } from './aliases.js';
 import { optionsSchema, type OrHostname, type ParsedOptions, type ServerOptionsInput } from './define-options.js';

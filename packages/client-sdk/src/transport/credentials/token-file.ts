@@ -1,4 +1,4 @@
-import { pathMistake } from '@zkl/wire';
+import { pathMistake } from '@zkl/wire/internal';
 import { badArguments, onlyKnown } from '../../base/options/validate.js';
 import { loadBuiltin } from '../connection/load-builtin.js';
 import { requireToken } from './token-source.js';

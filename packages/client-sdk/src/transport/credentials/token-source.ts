@@ -1,4 +1,4 @@
-import { tokenMistake } from '@zkl/wire';
+import { tokenMistake } from '@zkl/wire/internal';
 import type { Credentials } from '../../base/api/credentials.js';
 import { lost } from '../channel/call-results.js';
 import type { Failed } from '../channel/channel.js';

@@ -6,7 +6,7 @@
  * time, and a change also applies to open connections. Encryption is in `../tls`.
  */
 
-import { tokenMistake } from '@zkl/wire';
+import { tokenMistake } from '@zkl/wire/internal';
 import type { WatchedFiles } from '../../base/watched-files.js';
 import { AuditLog } from '../audit-log.js';
 import type { Logger } from '../../base/logger.js';
