@@ -64,6 +64,16 @@ describe('a session', () => {
     expect(events).toEqual(['connection_lost', 'connection_restored']);
   });
 
+  it.each([
+    ['SESSION_EXPIRED', 'expired'],
+    ['AUTH_FAILED', 'connected'],
+  ] as const)('whose write fails with %s is then %s', async (code, state) => {
+    const { cluster, session } = await startScriptedSession();
+    const write = track(session.delete('/a'));
+    await cluster.reply(failed(code));
+    expect([write.status, session.state]).toEqual([`${code} rejected`, state]);
+  });
+
   it('does not wait on a new stream for the heartbeat of a lost one', async () => {
     const { cluster } = await startScriptedSession({ timeoutMs: 40_000 });
     await advance(10_000);

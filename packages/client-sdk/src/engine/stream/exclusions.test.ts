@@ -1,3 +1,4 @@
+import { getEventListeners } from 'node:events';
 import type { ErrorCode, Reply } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
 import { INTERNAL_CALL } from '../../base/internal-call.js';
@@ -735,6 +736,13 @@ describe('the release of a lease, after its client has given up a write', () => 
     for (const reply of [EXCLUDED, ABSENT]) await (stream.sendReplies(reply), advance());
     await advance(1_000);
     expect(released.status).toBe('resolved');
+  });
+
+  it('leaves no listener on its signal', async () => {
+    const { signal } = new AbortController();
+    const { cluster, released } = await release({ signal });
+    for (const reply of [EXCLUDED, ABSENT]) await cluster.reply(reply);
+    expect([released.status, getEventListeners(signal, 'abort')]).toEqual(['resolved', []]);
   });
 
   it('can be aborted, also by a controller that stands for its options', async () => {

@@ -206,6 +206,25 @@ describe('if streams do not reach the server', () => {
     expect(client[INTERNALS].caller!.handover.untilWatchesCatchUp('/lock')).toBeUndefined();
   });
 
+  it.each([
+    ['UNIMPLEMENTED', { kind: 'unimplemented' }],
+    ['PROTOCOL', { kind: 'unimplemented', status: 404 }],
+    ['CONNECTION_LOSS', { kind: 'lost', sent: false, reason: 'The connection was refused', cause: undefined }],
+  ] as const)('a call fails with %s if its requests end with %o', async (code, end) => {
+    const { cluster, client } = startRefused();
+    const channel = cluster.channel.bind(cluster);
+    cluster.channel = (serverId) => ({
+      ...channel(serverId),
+      serverStream: (_method, _request, _onMessage, onEnd) => {
+        const timer = setTimeout(onEnd, 1, end);
+        return () => clearTimeout(timer);
+      },
+    });
+    const call = track(client.delete('/a', { timeoutMs: 1_000 }));
+    await advance(1_100);
+    expect(call.status).toBe(`${code} rejected`);
+  });
+
   it('a closed client opens no request for its first watch', async () => {
     const { cluster, client } = startRefused({ stream: false });
     await client.close();

@@ -32,7 +32,11 @@ export class ReleaseTimeout {
 
   /** Lets the time run until `ended` resolves. */
   readonly onExcluding = (ended: Promise<void>): void => {
-    const timer = setTimeout(() => this.#usedUp.abort(), Math.ceil(this.#leftMs));
+    const timer = setTimeout(() => {
+      // A timer can fire slightly before its time on the clock.
+      this.#leftMs = 0;
+      this.#usedUp.abort();
+    }, Math.ceil(this.#leftMs));
     this.#running = { sinceMs: performance.now(), timer };
     void ended.then(() => this.#pause());
   };
@@ -45,7 +49,7 @@ export class ReleaseTimeout {
   end(): number {
     this.#pause();
     this.#stop.release();
-    if (this.#leftMs > 0 && !this.#usedUp.signal.aborted) return Math.ceil(this.#leftMs);
+    if (this.#leftMs > 0) return Math.ceil(this.#leftMs);
     throw deadlineError(attemptsOfRead(undefined), { timeoutMs: this.#timeoutMs }, this.#caller.exclusionProblem);
   }
 
