@@ -60,6 +60,15 @@ test.each([
   expect(await instance.line(({ ok }) => ok === false)).toMatchObject({ event: 'job_failed' });
 });
 
+test('a cancelled program is killed, and its instance stays', async () => {
+  await using instance = await start('harm', 'trap "" TERM; echo "pid $$ works"; sleep 600', []);
+  await jobs.runNow('harm');
+  await untilPrinted(instance, 'works');
+  expect(await jobs.cancel('harm')).toMatchObject({ isCancelled: true, error: 'The run was cancelled' });
+  expect(() => process.kill(Number(/pid (\d+)/.exec(instance.stderr())![1]), 0)).toThrow('ESRCH');
+  expect((await jobs.get('harm')).instances).toHaveLength(1);
+});
+
 test.each([0, 9])('after SIGTERM, exit code %i is no success and uses up no attempt', async (code) => {
   const name = `deploy-${code}`;
   const old = await start(name, `trap 'exit ${code}' TERM; echo working; while :; do sleep 1; done`, [

@@ -88,6 +88,44 @@ test('each command needs the grant write, and is audited', async () => {
   expectAudit({ caller: 'reader', code: 'NO_AUTH' });
 });
 
+test('cancel needs the grant write, and succeeds only when the run has ended', { tags: 'slow' }, async () => {
+  const end = new AbortController();
+  const path = '/top/app';
+  await using job = schedule(client, 'cancel', { cron: RARELY, path }, async ({ signal }) => {
+    await once(end.signal, 'abort');
+    signal.throwIfAborted();
+  });
+  await job.ready;
+  const jobs = new Schedules(client, path);
+  const command = (caller: string, ...words: string[]) => as(caller, 'schedules', 'cancel', ...words, '--path', path);
+  expect((await command('reader')).stdout).toMatch(/job +cancel\n/);
+  expect((await command('reader', '--check')).code).toBe(0);
+  expect((await as('reader', 'schedules', 'cancel')).stderr).toContain('needs an argument');
+  expect(await command('app', 'cancel')).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining('Nothing was') as unknown,
+  });
+  await jobs.runNow('cancel');
+  const { scheduledAt } = await until(async () => (await jobs.get('cancel')).runs[0]);
+  for (const words of [['--check'], ['today'], ['2020-01-31T03:00:00Z']])
+    expect((await command('app', 'cancel', ...words)).code).toBe(2);
+  expect((await command('reader', 'cancel')).stderr).toContain('NO_AUTH');
+  expect((await jobs.get('cancel')).runs).toMatchObject([{ outcome: 'running', isCancelled: false }]);
+  const slow = await inChroot('app', '', 'schedules', 'cancel', `${path}/cancel`, '--timeout', '3000');
+  expect([slow.code, slow.stderr]).toEqual([3, expect.stringMatching(/STILL_RUNNING.*ignores its signal.*is stored/s)]);
+  expect((await command('reader')).stdout).toMatch(/running, cancelling.*cancelling \(manual\)\W+1 /s);
+  expect((await command('reader', 'cancel')).stderr).toContain('NO_AUTH');
+  const { mzxid } = (await client.exists(`${path}/cancel`))!;
+  const cancelling = command('app', 'cancel', scheduledAt.toISOString());
+  await until(async () => (await client.exists(`${path}/cancel`))!.mzxid > mzxid);
+  end.abort();
+  expect(await cancelling).toMatchObject({ code: 0, stdout: expect.stringMatching(/^cancelled the run/) as unknown });
+  expect((await command('reader')).stdout).toContain('cancelled (manual)');
+  expectAudit({ caller: 'app', path: `${path}/cancel`, code: 'OK' });
+  await job.close();
+  await jobs.remove('cancel');
+});
+
 test('retry repeats a failed time, with the grant write and an audit line, and run mentions it', async () => {
   const failed = (time: string) => ({ scheduledAt: Date.parse(time), attempts: 3, outcome: 'failed' });
   const [earlier, later] = ['2020-01-30T03:00:00Z', '2020-01-31T03:00:00Z'];

@@ -110,7 +110,7 @@ const CALLS: [owner: string, names: string, ...args: unknown[]][] = [
   ['sdk.Queue', 'take', OPTIONS],
   ['sdk.ReadWriteLock', 'acquireRead acquireWrite tryAcquireRead tryAcquireWrite', OPTIONS],
   ['sdk.Schedules', 'list', OPTIONS],
-  ['sdk.Schedules', 'get runNow retry pause resume remove', 'job', OPTIONS],
+  ['sdk.Schedules', 'get runNow retry cancel pause resume remove', 'job', OPTIONS],
   ['sdk.Semaphore', 'acquire', OPTIONS],
   ['sdk.ServiceDirectory', 'announce', 'service', 'id', 1],
   ['backup', 'saveBackup', client, '', OPTIONS],
@@ -253,6 +253,7 @@ describe('an AbortController stands for options with its signal', () => {
     update: (options) => new sdk.AtomicValue(client, '/aborted', codec).update(() => 1, options),
     set: (options) => INSTANCES.live.set(2, options),
     list: (options) => new sdk.Schedules(client).list(options),
+    cancel: (options) => new sdk.Schedules(client).cancel('aborted', options),
     retry: (options) => new sdk.Schedules(client).retry('aborted', options),
   };
   const controller = new AbortController();

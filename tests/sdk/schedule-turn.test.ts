@@ -7,6 +7,7 @@ import { Turn } from '../../packages/client-sdk/src/recipes/schedule/turn.js';
 import { PATIENCE_MS } from '../support/until.js';
 
 const RECORD = newRecord({ cron: '* * * * *', timeZone: 'UTC' });
+const STARTED = { ...RECORD, current: { scheduledAt: 1, attempts: 1, startedAt: 2, instance: 'own' } };
 
 const cluster = await startTestCluster({ servers: 1 });
 const session = await cluster.client({ timeoutMs: PATIENCE_MS }).session({ timeoutMs: PATIENCE_MS });
@@ -43,9 +44,26 @@ it('a runner whose queue entry was replaced writes nothing', async () => {
   await session.transaction().delete(turn.entry.path).create(turn.entry.path, 'other').commit();
   turn.note(RECORD);
   expect(await turn.commit(reading, RECORD)).toBe(false);
-  await expect(turn.save(RECORD)).rejects.toMatchObject({ code: 'LOCK_LOST' });
+  for (const saving of [() => turn.saveSuccess(RECORD), () => turn.saveFailure(STARTED, () => RECORD)])
+    await expect(saving()).rejects.toMatchObject({ code: 'LOCK_LOST' });
   await expect(turn.read(session.signal)).rejects.toMatchObject({ code: 'LOCK_LOST' });
   expect((await session.get(path)).text()).toBe('');
+});
+
+it('a failure replaces an edited record, but not what has followed its own earlier write', async () => {
+  const { path, turn } = await start();
+  const isReplaced = async (fields: object): Promise<boolean> => {
+    await session.set(path, JSON.stringify({ ...RECORD, ...fields }));
+    await turn.saveFailure(STARTED, () => RECORD);
+    return (await session.get(path)).text() === JSON.stringify(RECORD);
+  };
+  const { current } = STARTED;
+  expect(await isReplaced({ current })).toBe(false);
+  expect(await isReplaced({ runs: [{ ...current, outcome: 'failed', isCancelled: true }] })).toBe(false);
+  expect(await isReplaced({ current: { ...current, token: String(turn.entry.czxid) } })).toBe(true);
+  expect(await isReplaced({ current: { ...current, startedAt: 1 } })).toBe(true);
+  await session.deleteRecursive(path);
+  await expect(turn.saveFailure(STARTED, () => RECORD)).rejects.toMatchObject({ code: 'LOCK_LOST' });
 });
 
 it('a later session stores a result only while nobody has taken the attempt over', async () => {

@@ -222,6 +222,7 @@ export const CALLS: Readonly<Record<string, Call>> = {
     get: withJob((schedules, name) => schedules.get(name)),
     runNow: withJob((schedules, name) => schedules.runNow(name)),
     retry: withJob((schedules, name) => refused(schedules.retry(name))),
+    cancel: withJob((schedules, name) => refused(schedules.cancel(name))),
     pause: withJob((schedules, name) => schedules.pause(name)),
     resume: withJob((schedules, name) => schedules.resume(name)),
     remove: withJob((schedules, name) => schedules.remove(name)),

@@ -84,6 +84,8 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
   'schedules run': defineJob,
   // The job has no failed run.
   'schedules retry': async (scene) => ({ words: await defineJob(scene), exitCode: 2 }),
+  // The job has no open run.
+  'schedules cancel': async (scene) => ({ words: await defineJob(scene), exitCode: 2 }),
   'schedules pause': defineJob,
   'schedules resume': defineJob,
   'schedules remove': defineJob,

@@ -12,6 +12,7 @@ interface Run {
   readonly token?: string;
   readonly isRetry?: boolean;
   readonly isManual?: boolean;
+  readonly isCancelled?: boolean;
 }
 
 export interface Outcome extends Run {
@@ -74,6 +75,8 @@ export class JobLedger {
   readonly #plans: Plan[] = [{ startMs: 0, outcomes: [] }];
   readonly #faults: string[] = [];
   readonly #successes: number[] = [];
+  /** The times of cancelled runs that have started another attempt, or lost their mark. */
+  readonly #revived: number[] = [];
   /** For each outcome, the token of the last attempt before it. */
   readonly #lastTokens = new Map<Outcome, bigint>();
   #record: StoredRecord = { runs: [] };
@@ -106,6 +109,7 @@ export class JobLedger {
 
   check(calls: readonly JobCall[], periodMs: number, { evicted, otherPeriodMs = periodMs }: Conditions = {}): void {
     assert.deepEqual(this.#faults, [], 'an outcome was taken back');
+    assert.deepEqual(this.#revived, [], 'a cancellation was lost');
     for (const call of calls) {
       assert.ok((call.clockMs ?? call.startMs) >= call.scheduledAt, 'a run started early');
       const later = calls.filter(({ token }) => token > call.token);
@@ -142,9 +146,10 @@ export class JobLedger {
     }
   }
 
-  #checkOutcome({ outcome, attempts }: Outcome, calls: readonly JobCall[], mayEndEarly: boolean): void {
+  #checkOutcome({ outcome, attempts, isCancelled }: Outcome, calls: readonly JobCall[], mayEndEarly: boolean): void {
     if (outcome === 'skipped') assert.equal(calls.length, 0, 'a skipped time has run');
-    if (outcome === 'failed') assert.ok(mayEndEarly || attempts === 3, 'a run failed with attempts left');
+    if (outcome === 'failed')
+      assert.ok(mayEndEarly || isCancelled || attempts === 3, 'a run failed with attempts left');
     // A paused runner whose entry was deleted can start after its successor.
     const last = calls.find((call) => calls.every(({ token }) => token <= call.token));
     if (outcome === 'succeeded') assert.ok(last?.isComplete, 'an unfinished run is recorded as a success');
@@ -178,7 +183,15 @@ export class JobLedger {
     if (isNewPlan) this.#plans.push({ startMs, outcomes: [] });
     for (const run of held) this.#addOutcome(run);
     if (current?.token !== undefined && !this.starts.has(BigInt(current.token))) this.#addStart(current, runs);
+    this.#trackMark(this.#record.current, record);
     this.#record = record;
+  }
+
+  /** A cancelled attempt keeps its mark until its run is on record as cancelled or succeeded. */
+  #trackMark(before: Run | undefined, { current, runs }: StoredRecord): void {
+    if (!before?.isCancelled || (current?.isCancelled && current.token === before.token)) return;
+    const ended = runs.findLast((run) => run.scheduledAt === before.scheduledAt && run.startedAt === before.startedAt);
+    if (!ended?.isCancelled && ended?.outcome !== 'succeeded') this.#revived.push(before.scheduledAt);
   }
 
   #addOutcome(run: Outcome): void {

@@ -25,6 +25,7 @@ export const RELEASE_0_8: Release = { name: '0.8', commit: 'a1207e13' };
 export const RELEASE_0_9: Release = { name: '0.9', commit: 'cc16e62d' };
 export const RELEASE_0_10: Release = { name: '0.10', commit: '3f5d72fd' };
 export const RELEASE_0_11: Release = { name: '0.11', commit: 'eb67f8f6' };
+export const RELEASE_0_12: Release = { name: '0.12', commit: '88cd2b81' };
 
 /**
  * The release from which operators upgrade. The rolling upgrade that gates a merge starts here.

@@ -126,6 +126,20 @@ export const JOB_RACES: readonly Race[] = [
     },
   },
   {
+    name: 'Schedules.cancel while an instance starts that run',
+    isSlow: true,
+    outcomes: ['failed | ok | 0,failed', 'succeeded | ok | 1,succeeded', 'BAD_ARGUMENTS | ok | 1,succeeded'],
+    async start(setup) {
+      const { a, b } = await failedJob(setup);
+      await a.retry();
+      return {
+        a: () => a.commands.cancel('job').then(({ outcome }) => outcome),
+        b: () => b.start(),
+        end: async () => [b.callCount, await a.lastOutcome()],
+      };
+    },
+  },
+  {
     name: 'Schedules.resume twice',
     outcomes: ['ok | ok | false'],
     async start(setup) {

@@ -12,6 +12,21 @@ test('the simulation notices writes without a fence', async () => {
   await expect(simulate(scenario, { seeds: 200, minimise: false })).rejects.toThrow('an outcome was taken back');
 });
 
+test('the simulation notices a result that overwrites a cancellation', async () => {
+  // The write of a plan keeps its condition on the record. Only it has one on the children too.
+  const scenario = keepsGuarantee((transaction) => {
+    const when = transaction.when.bind(transaction);
+    let addHeldBack = (): unknown => undefined;
+    transaction.when = (path, condition) => {
+      if ('cversion' in condition) addHeldBack();
+      if (path !== '/schedules/job' || !('mzxid' in condition)) return when(path, condition);
+      addHeldBack = () => when(path, condition);
+      return transaction;
+    };
+  });
+  await expect(simulate(scenario, { seeds: 200, minimise: false })).rejects.toThrow('a cancellation was lost');
+});
+
 test('the simulation notices a local clock', async () => {
   const scenario = keepsGuarantee((transaction) => {
     const commit = transaction.commit.bind(transaction);

@@ -14,6 +14,7 @@ import type { Scenario } from '@zkl/testing/simulation';
 import { Random } from '@zkl/testing/virtual-time';
 import { JobLedger, type JobCall } from '../../support/job-ledger.js';
 import { expectFault, startAll } from '../support.js';
+import { Canceller } from './canceller.js';
 import { Operator } from './operator.js';
 import { ServerClocks } from './server-clocks.js';
 import type { TenantSdk } from './tenant-service.js';
@@ -56,6 +57,7 @@ export function keepsGuarantee(plant?: (transaction: Transaction) => void, oldSd
     };
     const admin = sim.cluster.client({ logger: false });
     const ledger = new JobLedger(admin, 'job');
+    const canceller = new Canceller(sim, new Random(sim.seed, 12), trueMs);
     const operator = new Operator(sim, admin, random, trueMs, periodMs);
     startAll(sim, async (p) => {
       const old = oldSdk && random.pick([oldSdk, undefined]);
@@ -82,7 +84,12 @@ export function keepsGuarantee(plant?: (transaction: Transaction) => void, oldSd
         if (job) await job.close();
       }
     });
-    await Promise.all([operator.work(FAULTS_MS), clocks.step(random, FAULTS_MS), sim.faults(FAULTS_MS)]);
+    await Promise.all([
+      operator.work(FAULTS_MS),
+      canceller.work(FAULTS_MS),
+      clocks.step(random, FAULTS_MS),
+      sim.faults(FAULTS_MS),
+    ]);
     await sim.cluster.whenServing();
     const endMs = trueMs();
     const isWell = async (): Promise<boolean> =>
@@ -97,6 +104,7 @@ export function keepsGuarantee(plant?: (transaction: Transaction) => void, oldSd
     assert.ok(await isWell(), 'the job has stopped');
     assert.ok(ledger.planCount === 1 || clocks.errorMs > 90_000, 'the job has gone back in time');
     operator.check(ledger, clocks.errorMs === 0);
+    canceller.check(ledger, calls, operator.evicted);
   };
 }
 

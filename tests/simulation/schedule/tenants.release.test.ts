@@ -3,7 +3,7 @@ import { sample } from '@zkl/dev-tools/sample';
 import { Random } from '@zkl/testing/virtual-time';
 import { simulate, type Scenario } from '@zkl/testing/simulation';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { isInHistory, RELEASE_0_7, RELEASE_0_8, ReleaseSource } from '../../upgrade/release-source.js';
+import { isInHistory, RELEASE_0_12, RELEASE_0_7, RELEASE_0_8, ReleaseSource } from '../../upgrade/release-source.js';
 import { keepsGuarantee } from './guarantee.js';
 import type { TenantSdk } from './tenant-service.js';
 import { EPISODES_0_8, keepsTenantsJobs } from './tenants.js';
@@ -17,6 +17,12 @@ async function sdkOf(commit: string): Promise<TenantSdk> {
   sources.push(source);
   return (await import(await source.module('client-sdk', ['@zkl/client-sdk']))) as TenantSdk;
 }
+
+describe.skipIf(!isInHistory(RELEASE_0_12.commit))('release 0.12', () => {
+  test('shares a job whose runs are cancelled with this release', { timeout: 10_000 * seeds }, async () => {
+    await simulate(keepsGuarantee(undefined, await sdkOf(RELEASE_0_12.commit)), { seeds, ioTimeoutMs: 240_000 });
+  });
+});
 
 describe.skipIf(!isInHistory(RELEASE_0_8.commit))('release 0.8', () => {
   let oldSdk: TenantSdk;

@@ -220,7 +220,7 @@ function hintOf(error: ZklError, isLocal: boolean, command: string): string | un
     return 'Run `whoami` to see your grants. Only a caller with a grant higher up can create their ancestors.';
   if (command.startsWith('schedules') && (error.code === 'NO_NODE' || error.code === 'NOT_EMPTY'))
     return '`schedules` lists the jobs, and `schedules NAME` the instances of one.';
-  if (command === 'schedules retry' && error.code === 'BAD_ARGUMENTS')
+  if ((command === 'schedules retry' || command === 'schedules cancel') && error.code === 'BAD_ARGUMENTS')
     return '`schedules NAME` shows the runs of the job, and their outcomes.';
   if (error.code === 'NO_NODE') {
     const isCreatable = command === 'create' || command === 'set';

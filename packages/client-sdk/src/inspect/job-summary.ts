@@ -15,7 +15,8 @@ export function jobStates(job: JobStatus, nowMs: number): string[] {
   const { problems, runs, isPaused, isRequested } = job;
   const states: string[] = problems.map(({ kind }) => (kind === 'noInstance' ? 'no instance' : kind));
   if (runs[0]?.outcome === 'running') states.push(isRunningLong(job, nowMs) ? 'running long' : 'running');
-  if (runs[0]?.outcome === 'waiting') states.push('retry pending');
+  if (runs[0]?.isCancelled === true && isOpen(runs[0])) states.push('cancelling');
+  else if (runs[0]?.outcome === 'waiting') states.push('retry pending');
   if (isPaused) states.push('paused');
   if (isRequested) states.push('run requested');
   return states.length === 0 ? ['ok'] : states;
@@ -33,7 +34,9 @@ export function lastRunOf({ runs }: JobStatus): JobRun | undefined {
 }
 
 /** The outcome of a run. It can quote the stored record, so it must be escaped for display. */
-export function describeRun({ outcome, reason, isManual, isRetry, interruptions }: JobRun): string {
+export function describeRun(run: JobRun): string {
+  const { reason, isManual, isRetry, interruptions } = run;
+  const outcome = !run.isCancelled ? run.outcome : isOpen(run) ? 'cancelling' : 'cancelled';
   const why = reason === undefined ? '' : `: ${SKIP_REASONS.get(reason) ?? reason}`;
   const interrupted = interruptions ? `, interrupted ${interruptions === 1 ? 'once' : `${interruptions} times`}` : '';
   return `${outcome}${why}${isRetry ? ' (retry)' : isManual ? ' (manual)' : ''}${interrupted}`;
@@ -60,6 +63,10 @@ export function describeTook(job: JobStatus, run: JobRun, nowMs: number, formatS
   const durations = successDurations(job);
   const usualMs = durations[Math.floor(durations.length / 2)];
   return `${format(ageMs)} so far, ${usualMs === undefined ? 'no success on record' : `usually ${format(usualMs)}`}`;
+}
+
+function isOpen({ outcome }: JobRun): boolean {
+  return outcome === 'running' || outcome === 'waiting';
 }
 
 function ageOf(run: JobRun | undefined, nowMs: number): number | undefined {

@@ -96,13 +96,43 @@ function action(
     isWrite: true,
     unknownHint: 'Look at the job with `schedules NAME` before you repeat the command.',
     run: async (context, args, options) => {
-      // The parent command accepts --check, which a user of `apply` may take for a dry run.
-      if ('check' in options) throw new UsageError(`\`${command}\` has no --check`, 'Use `schedules NAME --check`.');
+      refuseCheck(command, options);
       const { schedules, name } = await locate(context, args[0] ?? '', options.path);
       const { text, ...fields } = await perform(schedules, [name, ...args.slice(1)], callOptions(context));
       context.output.answer({ command, name: args[0] ?? '', ...fields }, () => text);
     },
   });
+}
+
+/** The parent command accepts --check, which a user of `apply` may take for a dry run. */
+export function refuseCheck(command: string, options: object): void {
+  if ('check' in options) throw new UsageError(`\`${command}\` has no --check`, 'Use `schedules NAME --check`.');
+}
+
+/** For a subcommand without arguments: before it existed, those words showed a job of its name. */
+export async function showJobNamedLike(
+  context: Context,
+  word: string,
+  options: OptionValues<typeof showOptions>,
+): Promise<number> {
+  try {
+    return await show(context, [word], options);
+  } catch (error) {
+    if (!isZklError(error, 'NO_NODE')) throw error;
+    const message = `\`schedules ${word}\` needs an argument, and there is no job named "${word}" to show`;
+    throw new CommandError('NO_NODE', message, `See \`help schedules ${word}\`.`);
+  }
+}
+
+/** Parses a scheduled time as `schedules NAME` shows it. */
+export function parseTime(time: string | undefined): Date | undefined {
+  if (time === undefined) return undefined;
+  // Without a zone, the time would be a local one, while all that are shown are in UTC.
+  if (/T.*(Z|[+-]\d\d:\d\d)$/.test(time) && Date.parse(time) >= 0) return new Date(time);
+  throw new UsageError(
+    `invalid time: ${showName(time)}`,
+    'Copy one from `schedules NAME`, such as 2026-01-31T03:00:00Z.',
+  );
 }
 
 function call(method: 'pause' | 'resume' | 'remove', describe: (name: string) => string): Action {
@@ -127,14 +157,9 @@ async function run(...[schedules, [name = ''], options]: Parameters<Action>): Re
 }
 
 async function retry(...[schedules, [name = '', time], options]: Parameters<Action>): ReturnType<Action> {
-  // Without a zone, the time would be a local one, while all that are shown are in UTC.
-  if (time !== undefined && !(/T.*(Z|[+-]\d\d:\d\d)$/.test(time) && Date.parse(time) >= 0))
-    throw new UsageError(
-      `invalid time: ${showName(time)}`,
-      'Copy one from `schedules NAME`, such as 2026-01-31T03:00:00Z.',
-    );
+  const scheduledAt = parseTime(time);
   const failed = failedTimes(await schedules.get(name, options));
-  const repeated = await schedules.retry(name, { ...options, scheduledAt: time === undefined ? time : new Date(time) });
+  const repeated = await schedules.retry(name, { ...options, scheduledAt });
   const lines = [`requested a retry of ${showName(name)} for ${showTime(repeated)}: ${AFTER_REQUEST}`];
   const others = failed.filter((each) => each.getTime() !== repeated.getTime());
   // One success clears the problem, so nothing else would remind the operator of these.
@@ -151,7 +176,7 @@ function failedTimes({ runs }: JobStatus): Date[] {
 }
 
 /** Resolves a name as the list shows it, which may be a full path. */
-async function locate(
+export async function locate(
   { connection }: Context,
   name: string,
   path: string | undefined,

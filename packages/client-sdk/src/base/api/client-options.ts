@@ -26,7 +26,7 @@ export interface ClientLogFields {
    * - `still_running`: a function has not returned one session timeout after its signal was
    *   aborted, or `drainTimeoutMs` after `close()`; or a job has returned, but its success is not
    *   recorded by then.
-   * - `job_failed`: an attempt of a scheduled job has failed.
+   * - `job_failed`: an attempt of a scheduled job has failed, or was cancelled.
    * - `ambiguous_schedule`: a job's expression or zone means other times in other schedulers; once
    *   for each call of `schedule`.
    * - `duplicate_schedule`: `schedule` was called for a job that this client already has, so both

@@ -6,9 +6,18 @@ import { INTERNAL_CALL } from '../../base/internal-call.js';
 import { removalPollOf, type PolledZnode } from './removal-poll.js';
 
 const DELETED = ['deleted'] as const;
+const DELETED_OR_SET = ['deleted', 'set'] as const;
 
 /** Called when a znode was deleted, or with an error when it can no longer be read. */
 export type OnLoss = (failure?: Error) => void;
+
+/** Lets a holder learn of writes to its znode without a second watch. */
+export interface SetListener {
+  /** May also report a write that the holder already knows. */
+  onSet(mzxid: bigint): void;
+  /** The watch was refused, so writes may go unreported from now on. */
+  onUnwatched(): void;
+}
 
 /**
  * Watches a holder's znode for deletion, and leaves it to the session's poll while the server has
@@ -19,6 +28,7 @@ export type OnLoss = (failure?: Error) => void;
 export class Removal {
   readonly #session: Session;
   readonly #znode: OwnZnode;
+  readonly #listener: SetListener | undefined;
   #watch: Watch | undefined;
   #polled: PolledZnode | undefined;
   #isIgnored = false;
@@ -27,9 +37,10 @@ export class Removal {
   #callback: OnLoss | undefined;
 
   /** @param from - The zxid of a state in which the znode existed. */
-  constructor(session: Session, znode: OwnZnode, from: bigint) {
+  constructor(session: Session, znode: OwnZnode, from: bigint, listener?: SetListener) {
     this.#session = session;
     this.#znode = znode;
+    this.#listener = listener;
     this.#watchFrom(from);
   }
 
@@ -60,14 +71,18 @@ export class Removal {
   }
 
   #watchFrom(from: bigint): Watch {
-    this.#watch = this.#session.watch(this.#znode.path, { ...INTERNAL_CALL, types: DELETED, from });
+    const types = this.#listener === undefined ? DELETED : DELETED_OR_SET;
+    this.#watch = this.#session.watch(this.#znode.path, { ...INTERNAL_CALL, types, from });
     this.#watch.forEach(this.#onEvent.bind(this)).then(() => this.#onEnd(), this.#onFailure.bind(this));
     return this.#watch;
   }
 
   #onEvent(event: WatchEvent): void {
+    if (event.type === 'set') return this.#listener?.onSet(event.zxid);
     // A reset may show a newer znode with the same path. Ours is gone in that case too.
-    if (event.type !== 'reset' || event.nodes.every(({ stat }) => stat.czxid !== this.#znode.czxid)) this.#onEnd();
+    const own = event.type === 'reset' ? event.nodes.find(({ stat }) => stat.czxid === this.#znode.czxid) : undefined;
+    if (own === undefined) this.#onEnd();
+    else this.#listener?.onSet(own.stat.mzxid);
   }
 
   #onFailure(error: Error): void {
@@ -81,6 +96,7 @@ export class Removal {
       watchFrom: (zxid) => this.#watchFrom(zxid),
     };
     removalPollOf(this.#session).add(this.#polled, error);
+    this.#listener?.onUnwatched();
   }
 
   #onEnd(failure?: Error): void {

@@ -7,7 +7,7 @@ import type { Session } from '../../client/api/session.js';
 import { SessionHolding, type AcquireOptions } from '../internal/holding.js';
 import { observedHolding, observedWait } from './observed-locks.js';
 import { giveBack, PATIENTLY, type OwnZnode } from '../internal/own-znode.js';
-import { Removal, type OnLoss } from '../internal/removal.js';
+import { Removal, type OnLoss, type SetListener } from '../internal/removal.js';
 import { LOOK, PlacesAhead, type Ahead } from './places.js';
 import { readFront, type Front } from './queue-front.js';
 import { trackHolder, trackWait, type HolderKind } from './self-wait.js';
@@ -186,10 +186,11 @@ export class Contender implements OwnZnode {
    * Returns the {@link SessionHolding} of an entry that nothing blocks.
    *
    * @param stop - Aborts its signal during a shutdown. Default: the start of the shutdown does.
+   * @param listener - Needs `checksOwnEntry`, without which the wait has already started the watch.
    */
-  hold(stop?: AbortSignal): SessionHolding {
+  hold(stop?: AbortSignal, listener?: SetListener): SessionHolding {
     const follow = (callback: OnLoss): (() => void) => {
-      this.#removal ??= new Removal(this.#session, this, this.#seenAt);
+      this.#removal ??= new Removal(this.#session, this, this.#seenAt, listener);
       return this.#removal.tell(callback);
     };
     const { folder, holder } = this.#terms;

@@ -39,7 +39,8 @@ async function attempt(job: (run: ScheduledRun) => unknown, { isCommitted = true
     entry: { hold: (stop: AbortSignal) => new SessionHolding(session, 1n, release, undefined, stop) },
     commit: () => step('commit', isCommitted),
     note: () => step('note', undefined),
-    save: (record: JobRecord) => step('save', (saved = record)),
+    saveSuccess: (record: JobRecord) => step('save', (saved = record)),
+    saveFailure: (record: JobRecord, end: (open: JobRecord) => JobRecord) => step('save', (saved = end(record))),
   } as unknown as Turn;
   const fn = (run: ScheduledRun): unknown => step('call', run).then(job);
   const settings = { name: 'job', attempts: 3, retryDelayMs: 1_000, timeoutMs, fn } as JobSettings;

@@ -1,4 +1,4 @@
-import { waitTimeout } from '../../base/api/zkl-error.js';
+import { makeError, waitTimeout } from '../../base/api/zkl-error.js';
 import { errorText } from '../../base/error-text.js';
 import { backgroundTimeout } from '../../base/process-hold.js';
 import { joinSignals } from '../../base/signals/join-signals.js';
@@ -9,8 +9,9 @@ import { Work } from '../../engine/work/work.js';
 import type { SessionHolding } from '../internal/holding.js';
 import { diagnosticsOf, drainOf, internalsOf } from '../internal/internals-of.js';
 import type { SessionUse } from '../internal/shared-session.js';
+import { CancelWatch } from './cancel-watch.js';
 import type { JobRecord } from './job-record.js';
-import { endAttempt, lastSuccessBefore, startAttempt, type Result } from './plan.js';
+import { CANCELLED, endAttempt, lastSuccessBefore, startAttempt, type Result } from './plan.js';
 import type { JobSettings } from './settings.js';
 import type { Reading, Turn } from './turn.js';
 import { handOver } from '../internal/hand-over.js';
@@ -25,6 +26,9 @@ export class Attempt {
   readonly #abort = new AbortController();
   readonly #held: SessionHolding;
   readonly #work: Work;
+  readonly #cancelWatch: CancelWatch;
+  /** The reason for the signal, once an operator has cancelled the run. */
+  #cancellation: Error | undefined;
 
   /** @param stopping - Aborted when the application closes the job or its client. */
   constructor(turn: Turn, settings: JobSettings, stopping: AbortSignal, sessions: Pick<SessionUse, 'retry'>) {
@@ -32,7 +36,8 @@ export class Attempt {
     this.#turn = turn;
     this.#settings = settings;
     this.#stopping = stopping;
-    this.#held = turn.entry.hold(this.#abort.signal);
+    this.#cancelWatch = new CancelWatch(turn, () => this.#onCancel());
+    this.#held = turn.entry.hold(this.#abort.signal, this.#cancelWatch);
     const job = { name: `The job ${settings.name}`, path: settings.path, isJob: true };
     this.#work = new Work(drainOf(turn.session), job, this.#held);
     this.task = this.#work.task;
@@ -43,6 +48,7 @@ export class Attempt {
     try {
       await this.#work.run(() => this.#run(reading, planned));
     } finally {
+      this.#cancelWatch.close();
       beforeRelease?.();
       this.#held.releaseAtOnce().catch(() => undefined);
     }
@@ -52,7 +58,8 @@ export class Attempt {
     const { instance, timeoutMs } = this.#settings;
     const { nowMs } = reading;
     const timeoutAt = timeoutMs === Infinity ? undefined : nowMs + timeoutMs;
-    const record = startAttempt(planned, { instance, token: String(this.#held.token), startedAt: nowMs, timeoutAt });
+    const token = String(this.#held.token);
+    const record = startAttempt(planned, { instance, token, cancellableToken: token, startedAt: nowMs, timeoutAt });
     const refreshing = internalsOf(this.#turn.session).session?.refresh();
     if (!(await this.#turn.commit(reading, record))) return;
     await refreshing;
@@ -61,8 +68,9 @@ export class Attempt {
     const durationMs = Math.round(performance.now() - startMs);
     this.#work.awaitRecord('result');
     try {
-      const ended = endAttempt(record, result, nowMs + durationMs, this.#settings, durationMs);
-      await this.#save(record, ended, result);
+      const end = (open: JobRecord): JobRecord =>
+        endAttempt(open, result, nowMs + durationMs, this.#settings, durationMs);
+      await this.#save(record, end, result);
     } catch (err) {
       if (result.kind === 'succeeded')
         diagnosticsOf(this.#turn.session).report(
@@ -74,14 +82,17 @@ export class Attempt {
   }
 
   /** A session that was given up stays open until the release, so other instances wait for this. */
-  async #save(started: JobRecord, ended: JobRecord, result: Result): Promise<void> {
+  async #save(started: JobRecord, end: (open: JobRecord) => JobRecord, result: Result): Promise<void> {
     const turn = this.#turn;
     const { path } = this.#settings;
     const { origin } = this.#work;
+    if (result.kind !== 'succeeded')
+      return handOver(turn.session, path, () => turn.saveFailure(started, end), { origin });
+    const ended = end(started);
     try {
-      await handOver(turn.session, path, () => turn.save(ended), { origin });
+      await handOver(turn.session, path, () => turn.saveSuccess(ended), { origin });
     } catch (error) {
-      if (result.kind !== 'succeeded' || !turn.session.signal.aborted || this.#stopping.aborted) throw error;
+      if (!turn.session.signal.aborted || this.#stopping.aborted) throw error;
       await this.#sessions.retry(this.#stopping, (session) =>
         handOver(session, path, () => turn.saveThrough(session, started.current!, ended, this.#stopping), { origin }),
       );
@@ -99,16 +110,26 @@ export class Attempt {
       await (internalsOf(session).observer?.onJobRun?.({ ...run, name }, call) ?? call());
       return { kind: 'succeeded' };
     } catch (err) {
+      const subject = `The job ${name} for ${new Date(run.scheduledAt).toISOString()}`;
+      if (this.#cancellation !== undefined) {
+        diagnosticsOf(session).report({ event: 'job_failed', path, err }, `${subject} was cancelled`);
+        return err === this.#cancellation ? { kind: 'stopped' } : { kind: 'failed', error: errorText(err) };
+      }
       // An error during a shutdown is often caused by it, as when a database pool is closed.
       const isStopped: boolean = this.#stopping.aborted;
       const when = isStopped ? 'during a shutdown, and will run again' : `in attempt ${run.attempts} of ${attempts}`;
-      const what = `The job ${name} for ${new Date(run.scheduledAt).toISOString()} failed ${when}`;
       if (!isStopped || err !== this.task.interruption?.reason)
-        diagnosticsOf(session).report({ event: 'job_failed', path, err }, what);
+        diagnosticsOf(session).report({ event: 'job_failed', path, err }, `${subject} failed ${when}`);
       return isStopped ? { kind: 'stopped' } : { kind: 'failed', error: errorText(err) };
     } finally {
       disarm();
     }
+  }
+
+  #onCancel(): void {
+    const { path } = this.#settings;
+    this.#cancellation ??= makeError({ code: 'CANCELLED', message: CANCELLED, outcome: 'rejected', path });
+    this.#abort.abort(this.#cancellation);
   }
 
   /** Aborts the signal at the timeout or during a shutdown, until the result is called. */

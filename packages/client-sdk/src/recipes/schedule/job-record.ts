@@ -28,6 +28,10 @@ export interface RunRecord {
   readonly isManual?: boolean | undefined;
   /** An operator asked to repeat this time, after it had failed. */
   readonly isRetry?: boolean | undefined;
+  /** An operator has cancelled it. Its outcome is `failed`, which all releases can repeat. */
+  readonly isCancelled?: boolean | undefined;
+  /** The true number of attempts, where a cancellation has raised `attempts`: see `cancel.ts`. */
+  readonly attemptsMade?: number | undefined;
   // These describe the latest attempt.
   readonly instance?: string | undefined;
   readonly startedAt?: number | undefined;
@@ -39,6 +43,11 @@ export interface RunRecord {
 export interface OpenRun extends RunRecord {
   /** The fencing token of the attempt, until its end is recorded. */
   readonly token?: string | undefined;
+  /**
+   * Equals `token` if the attempt's instance can be told to cancel it. A flag would not do, because
+   * an instance of 0.12 or earlier keeps the field when it starts the next attempt.
+   */
+  readonly cancellableToken?: string | undefined;
   readonly timeoutAt?: number | undefined;
   /** The instance began to shut down during the attempt, which is therefore not counted. */
   readonly isStopping?: boolean | undefined;
@@ -101,6 +110,11 @@ export function timeText(ms: number): string {
   return new Date(ms).toISOString().replace('.000', '');
 }
 
+/** Times are shown without their milliseconds, so an operator cannot name those. */
+export function isSameSecond(aMs: number, bMs: number): boolean {
+  return Math.floor(aMs / 1_000) === Math.floor(bMs / 1_000);
+}
+
 export function isSameExpression(a: Expression, b: Expression): boolean {
   return a.cron === b.cron && a.timeZone === b.timeZone;
 }
@@ -152,6 +166,7 @@ function isRun(value: unknown): boolean {
     isTime(run['scheduledAt']) &&
     Number.isInteger(run['attempts']) &&
     mayHave(run, ['startedAt', 'durationMs', 'timeoutAt', 'retryAt', 'reopenedAt', 'until', 'interruptions'], isTime) &&
+    mayHave(run, ['attemptsMade'], Number.isInteger) &&
     mayHave(run, ['instance', 'error', 'token', 'reason'], isText)
   );
 }

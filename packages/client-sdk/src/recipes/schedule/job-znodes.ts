@@ -1,6 +1,6 @@
 /**
- * The znodes of a job. While an attempt runs, only its runner writes the record. Operators create
- * and delete children instead, so their commands cannot make the record of a running job fail.
+ * The znodes of a job. While an attempt runs, only its runner and `cancel` write the record. Other
+ * commands create and delete children, so they cannot make the record of a running job fail.
  */
 import type { CallOptions } from '../../base/api/call-options.js';
 import type { Child, Stat } from '../../base/api/results.js';
@@ -60,6 +60,8 @@ export interface JobZnodes {
   readonly instances: readonly JobInstance[];
   /** The fencing token of the first runner. */
   readonly token: bigint | undefined;
+  /** The name of its queue entry. */
+  readonly firstRunner: string | undefined;
   /** The length of the queue. */
   readonly runnerCount: number;
   readonly pausedAt: number | undefined;
@@ -126,6 +128,7 @@ export async function readJob(
     stat: job.node.stat,
     instances: instances.flatMap(toInstance),
     token: runners[0]?.stat?.czxid,
+    firstRunner: runners[0]?.name,
     runnerCount: queue?.stat?.numChildren ?? 0,
     pausedAt: paused?.stat && startOfPause(paused.data ?? null, paused.stat),
     pauseId: paused?.stat?.mzxid.toString(),

@@ -11,10 +11,12 @@ import { timetableOf } from './timetable.js';
 
 const RUNS_MAX = 20;
 const ERROR_LENGTH_MAX = 500;
+export const ATTEMPTS_MAX = 1_000;
 export const RETRY_DELAY_MS_MAX = 3_600_000;
 /** Further interruptions of one run count as failures, because the job may cause the shutdowns. */
 const INTERRUPTIONS_MAX = 100;
 
+export const CANCELLED = 'The run was cancelled';
 const STOPPED = 'The instance shut down';
 const LOST = 'The instance was killed, blocked for longer than its session timeout, or cut off from the cluster';
 
@@ -44,7 +46,7 @@ export interface Plan {
   readonly isOnHold?: boolean;
 }
 
-/** How an attempt has ended. `stopped` is by a shutdown. */
+/** How an attempt has ended. `stopped` is by a shutdown or a cancellation. */
 export type Result = { readonly kind: 'succeeded' | 'stopped' } | { readonly kind: 'failed'; readonly error: string };
 
 /** Decides what the first runner does next. */
@@ -87,7 +89,7 @@ export function plan(stored: JobRecord, situation: Situation, policy: Policy): P
 /** An attempt is counted before it starts, so that a job which kills its process stops doing so. */
 export function startAttempt(
   record: JobRecord,
-  attempt: Pick<OpenRun, 'instance' | 'token' | 'startedAt' | 'timeoutAt'>,
+  attempt: Pick<OpenRun, 'instance' | 'token' | 'cancellableToken' | 'startedAt' | 'timeoutAt'>,
 ): JobRecord {
   const { retryAt: _retryAt, durationMs: _durationMs, ...run } = record.current!;
   const reopenedAt = run.isRetry === true ? (run.reopenedAt ?? attempt.startedAt) : undefined;
@@ -102,8 +104,9 @@ export function endAttempt(
   policy: Policy,
   durationMs?: number,
 ): JobRecord {
-  const { token: _token, timeoutAt: _timeoutAt, isStopping: _isStopping, ...run } = record.current!;
+  const run = withoutAttempt(record.current!);
   const ended = (changes: Partial<OpenRun>): JobRecord => ({ ...record, current: { ...run, durationMs, ...changes } });
+  if (run.isCancelled === true) return endCancelled(ended(result.kind === 'failed' ? { error: result.error } : {}));
   switch (result.kind) {
     case 'succeeded': {
       const isRequested = run.isRetry === true || run.isManual === true;
@@ -123,6 +126,18 @@ export function endAttempt(
       return ended({ error, retryAt: nowMs + delayMs });
     }
   }
+}
+
+/** Gives the open run its outcome, whatever attempts it has left. */
+export function endCancelled(record: JobRecord): JobRecord {
+  const { attempts, attemptsMade = attempts, error: last, ...run } = withoutAttempt(record.current!);
+  const error = (last === undefined ? CANCELLED : `${CANCELLED}. Its last error: ${last}`).slice(0, ERROR_LENGTH_MAX);
+  return endRun({ ...record, current: { ...run, attempts: attemptsMade, isCancelled: true, error } }, 'failed');
+}
+
+function withoutAttempt(open: OpenRun): OpenRun {
+  const { token: _token, cancellableToken: _cancellable, timeoutAt: _timeout, isStopping: _isStopping, ...run } = open;
+  return run;
 }
 
 /**
@@ -176,12 +191,15 @@ function withTimes(stored: JobRecord, situation: Situation): JobRecord {
 }
 
 /**
- * If all clocks were behind for a while, their correction jumps over times that have succeeded. A
- * time that ran early, under a clock that was ahead, is reached by waiting, and runs again.
+ * If all clocks were behind for a while, their correction jumps over times that have succeeded or
+ * were cancelled. A time that ran early, under a clock that was ahead, is reached by waiting, and
+ * runs again.
  */
 function withoutRepeat(record: JobRecord, nowMs: number): JobRecord {
   const { dueAt = nowMs, runs } = record;
-  const isDone = runs.some(({ outcome, scheduledAt }) => outcome === 'succeeded' && scheduledAt === dueAt);
+  const isDone = runs.some(
+    (run) => (run.outcome === 'succeeded' || run.isCancelled === true) && run.scheduledAt === dueAt,
+  );
   return isDone && nowMs - dueAt > PUNCTUAL_MS ? { ...record, dueAt: undefined } : record;
 }
 

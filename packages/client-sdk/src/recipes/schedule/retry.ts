@@ -1,6 +1,6 @@
 /** The rules for repeating a time that has failed, as pure functions of a job's record. */
 import { badArguments, show } from '../../base/options/validate.js';
-import { CLOCK_STEP_MS_MAX, timeText, type EndedRun, type JobRecord } from './job-record.js';
+import { CLOCK_STEP_MS_MAX, isSameSecond, timeText, type EndedRun, type JobRecord } from './job-record.js';
 import type { JobZnodes } from './job-znodes.js';
 
 const isFailure = ({ outcome, reason }: EndedRun): boolean => outcome === 'failed' || reason === 'late';
@@ -54,9 +54,7 @@ export function reopen(
 }
 
 function findFailure({ runs }: JobRecord, { name, scheduledAt }: RetryRequest): EndedRun {
-  // Times are shown without their milliseconds.
-  const lastFor = (ms: number): EndedRun | undefined =>
-    runs.findLast((run) => Math.floor(run.scheduledAt / 1_000) === Math.floor(ms / 1_000));
+  const lastFor = (ms: number): EndedRun | undefined => runs.findLast((run) => isSameSecond(run.scheduledAt, ms));
   const run = scheduledAt === undefined ? openFailure(runs) : lastFor(scheduledAt);
   if (run !== undefined && isFailure(run)) return run;
   const times = runs.filter((each) => isFailure(each) && lastFor(each.scheduledAt) === each);

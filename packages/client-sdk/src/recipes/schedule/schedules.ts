@@ -5,8 +5,10 @@ import { RECIPE_STEP } from '../../base/internal-call.js';
 import { checkArguments, checkCallOptions, checkClient, copyOptions } from '../../base/options/call-arguments.js';
 import { requirePath } from '../../base/options/path.js';
 import { badArguments, show } from '../../base/options/validate.js';
+import { dispose } from '../../base/signals/join-signals.js';
 import type { Calls } from '../../client/api/calls.js';
 import { recipeWrite } from '../internal/hand-over.js';
+import { cancelRun } from './cancel-run.js';
 import { findJobs } from './find-jobs.js';
 import { newRecord, parseRecord } from './job-record.js';
 import {
@@ -23,15 +25,28 @@ import {
   type Pause,
 } from './job-znodes.js';
 import { reopen } from './retry.js';
-import { statusOf, type JobStatus } from './status.js';
+import { statusOf, toRun, type JobRun, type JobStatus } from './status.js';
 
 /** How often `remove` searches again. Other clients' commands could otherwise delay it for ever. */
 const RACES_MAX = 8;
+/** Covers the session timeout of an instance that has died. */
+const CANCEL_WAIT_MS = 30_000;
 
 /** Options of {@link Schedules.retry}. */
 export interface RetryOptions extends CallOptions {
   /** A time among the job's `runs` that has failed. Default: the one of the problem `failed`. */
   readonly scheduledAt?: Date | undefined;
+}
+
+/** Options of {@link Schedules.cancel}. */
+export interface CancelOptions extends CallOptions {
+  /** Cancel the open run only if it is for this time. Default: whatever its time. */
+  readonly scheduledAt?: Date | undefined;
+  /**
+   * How long to wait for the run's end, in milliseconds. Default: 30,000. If it is given, it is
+   * also the deadline of each request.
+   */
+  readonly timeoutMs?: number | undefined;
 }
 
 /**
@@ -90,11 +105,8 @@ export class Schedules {
    */
   async retry(name: string, options: RetryOptions = {}): Promise<Date> {
     checkArguments('retry(name, options)', options, arguments[2]);
-    checkCallOptions('retry', options, ['scheduledAt']);
-    const { scheduledAt, ...call } = copyOptions(options);
-    if (scheduledAt !== undefined && !Number.isFinite(scheduledAt?.getTime?.()))
-      throw badArguments(`Invalid scheduledAt for retry: ${show(scheduledAt)}`, 'Pass a Date');
-    const request = { name, scheduledAt: scheduledAt?.getTime(), nowMs: Date.now() };
+    const { scheduledAt, call } = splitTime('retry', options);
+    const request = { name, scheduledAt, nowMs: Date.now() };
     using _ = recipeWrite(this.#calls);
     for (;;) {
       const znodes = await this.#read(name, asStep(call));
@@ -108,6 +120,32 @@ export class Schedules {
       });
       if (branch === 'then') return new Date(record.current!.scheduledAt);
     }
+  }
+
+  /**
+   * Cancels the run that is running or waits for an attempt, and resolves with it at its end.
+   * Its signal is aborted, and it gets no further attempt, also after a crash. Its outcome is
+   * `failed` with `isCancelled`, so `retry` can repeat it, unless it has succeeded nevertheless or
+   * has just failed by itself. The call never cancels a run that starts after its first read.
+   *
+   * @throws {@link BadArgumentsError} if there is no such run, and {@link ZklError} `UNIMPLEMENTED`
+   *   if an instance of 0.12 or earlier is running it. Nothing is written then.
+   * @throws {@link TimeoutError} if the run has not ended in time. It stays cancelled, and keeps
+   *   the job's lock until its function ends.
+   */
+  async cancel(name: string, options: CancelOptions = {}): Promise<JobRun> {
+    checkArguments('cancel(name, options)', options, arguments[2]);
+    const { scheduledAt, call } = splitTime('cancel', options);
+    const path = jobPath(this.path, name);
+    // A handover must not wait for the run's end, which may need that handover.
+    using writing = recipeWrite(this.#calls);
+    const run = await cancelRun({
+      ...{ name, path, scheduledAt, waitMs: call.timeoutMs ?? CANCEL_WAIT_MS, signal: call.signal },
+      read: () => this.#read(name, asStep(call)),
+      write: (build) => this.#command(name, asStep(call), build),
+      onMarked: () => writing[dispose](),
+    });
+    return toRun(run, run.outcome);
   }
 
   /**
@@ -240,6 +278,17 @@ export class Schedules {
     const hint = 'Check its path and its name, which includes any subfolder, as in billing/invoices';
     return makeError({ code: 'NO_NODE', message, outcome: 'rejected', path, hint });
   }
+}
+
+function splitTime(
+  method: string,
+  options: RetryOptions | CancelOptions,
+): { readonly scheduledAt: number | undefined; readonly call: CallOptions } {
+  checkCallOptions(method, options, ['scheduledAt']);
+  const { scheduledAt, ...call } = copyOptions(options);
+  if (scheduledAt !== undefined && !Number.isFinite(scheduledAt?.getTime?.()))
+    throw badArguments(`Invalid scheduledAt for ${method}: ${show(scheduledAt)}`, 'Pass a Date');
+  return { scheduledAt: scheduledAt?.getTime(), call };
 }
 
 function asStep(options: CallOptions): CallOptions {

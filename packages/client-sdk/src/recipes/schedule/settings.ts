@@ -4,7 +4,7 @@ import { rejectShiftedFields } from './ambiguity.js';
 import { withExplicitRanges } from './cron-fields.js';
 import type { Expression } from './job-record.js';
 import { jobPath, SCHEDULES_PATH } from './job-znodes.js';
-import { RETRY_DELAY_MS_MAX, type Policy } from './plan.js';
+import { ATTEMPTS_MAX, RETRY_DELAY_MS_MAX, type Policy } from './plan.js';
 import { timetableOf } from './timetable.js';
 
 /** Options of `schedule`. */
@@ -53,7 +53,8 @@ export interface ScheduledRun {
   readonly attempt: number;
   /**
    * Aborted at the timeout, before another instance can take over, and when a closing client has
-   * waited half of its `drainTimeoutMs`.
+   * waited half of its `drainTimeoutMs`. If an operator cancels the run, its reason is a
+   * `ZklError` with the code `CANCELLED`.
    */
   readonly signal: AbortSignal;
   /** The fencing token, which increases from attempt to attempt. */
@@ -116,7 +117,7 @@ export function settingsOf(
     cron: withExplicitRanges(cron),
     timeZone,
     catchUpMs: limit('catchUpMs', 1_000, Number.MAX_SAFE_INTEGER),
-    attempts: wholeNumber('attempts', options.attempts, 1, 1_000, 3),
+    attempts: wholeNumber('attempts', options.attempts, 1, ATTEMPTS_MAX, 3),
     retryDelayMs: wholeNumber('retryDelayMs', options.retryDelayMs, 0, RETRY_DELAY_MS_MAX, 5_000),
     timeoutMs: limit('timeoutMs', 1, TIMEOUT_MS_MAX),
     sessionTimeoutMs,

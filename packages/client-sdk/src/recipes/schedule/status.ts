@@ -17,6 +17,11 @@ export interface JobRun {
   readonly isManual: boolean;
   /** Whether `retry` started it. The failure that it repeats is a run of its own. */
   readonly isRetry: boolean;
+  /**
+   * Whether `cancel` has stopped it, which gives it the outcome `failed`, or is waiting for it to
+   * stop. False for a run that has succeeded nevertheless.
+   */
+  readonly isCancelled: boolean;
   readonly attempts: number;
   /** How often a shutdown has interrupted it. These starts are not among its `attempts`. */
   readonly interruptions: number;
@@ -116,7 +121,8 @@ function describeUnplanned(record: JobRecord | undefined, znodes: JobZnodes, now
 function describeFailure(runs: readonly EndedRun[]): string | undefined {
   const last = openFailure(runs);
   if (last === undefined) return undefined;
-  const what = last.outcome === 'skipped' ? 'was skipped, because it was too late' : `failed: ${last.error ?? ''}`;
+  const failed = last.isCancelled === true ? 'was cancelled' : `failed: ${last.error ?? ''}`;
+  const what = last.outcome === 'skipped' ? 'was skipped, because it was too late' : failed;
   return `The run for ${timeText(last.until ?? last.scheduledAt)} ${what}`;
 }
 
@@ -154,14 +160,15 @@ function describeDisagreement(expressions: readonly JobExpression[], since: numb
   return `Its instances have had different expressions since ${timeText(since)}: ${sides.join('; ')}. Finish the deploy, or give each service's job its own name`;
 }
 
-function toRun(run: Omit<EndedRun, 'outcome'>, outcome: JobRun['outcome']): JobRun {
-  const { attempts, instance, durationMs, error, reason } = run;
+export function toRun(run: Omit<EndedRun, 'outcome'>, outcome: JobRun['outcome']): JobRun {
+  const { instance, durationMs, error, reason } = run;
   return {
     scheduledAt: new Date(run.scheduledAt),
     outcome,
     isManual: run.isManual === true,
     isRetry: run.isRetry === true,
-    attempts,
+    isCancelled: run.isCancelled === true,
+    attempts: run.attemptsMade ?? run.attempts,
     interruptions: run.interruptions ?? 0,
     instance,
     startedAt: toDate(run.startedAt),

@@ -1,13 +1,17 @@
+import type { Transaction, TransactionResult } from '../../base/api/transaction.js';
 import { isZklError } from '../../base/api/zkl-error.js';
+import { ifPermitted } from '../../base/if-permitted.js';
 import { onAbort } from '../../base/signals/on-abort.js';
 import { withResolvers } from '../../base/signals/with-resolvers.js';
 import type { Session } from '../../client/api/session.js';
+import { decodeText } from '../../engine/codec/data.js';
 import { lostError, type Contender } from '../lock-queue/contender.js';
 import { pause } from '../internal/lasting.js';
 import { PATIENTLY } from '../internal/own-znode.js';
 import { newRecord, parseRecord, type Expression, type JobRecord, type OpenRun, type RunRecord } from './job-record.js';
 import { PAUSED, readJob, RUN_NOW, RUNNERS, type JobZnodes } from './job-znodes.js';
 import type { Situation } from './plan.js';
+import { paced } from './pacing.js';
 import { watchOrPoll } from './watch-limit.js';
 import { INTERNAL_CALL } from '../../base/internal-call.js';
 
@@ -28,6 +32,11 @@ function versionOf({ stat, pauseId, token, instances }: JobZnodes): string {
   return [stat.mzxid, stat.cversion, pauseId, token, ...instances.map((each) => each.stat.mzxid)].join();
 }
 
+/** Whether a run's latest attempt is the one that `started` describes. */
+function isSameAttempt(run: RunRecord | undefined, started: OpenRun): boolean {
+  return run?.startedAt === started.startedAt && run?.instance === started.instance;
+}
+
 /**
  * The access to a job's znodes of the instance that is first in its queue. Every write of its
  * session is conditional on that instance's queue entry.
@@ -37,6 +46,9 @@ export class Turn {
   readonly entry: Contender;
   readonly #path: string;
   readonly #instance: string;
+  #touchedAt = 0n;
+  /** The mzxid that the record has unless another client has written it since this turn did. */
+  #writtenAt = 0n;
 
   /** @param instance - The data of the queue entry. */
   constructor(session: Session, entry: Contender, path: string, instance: string) {
@@ -44,6 +56,11 @@ export class Turn {
     this.entry = entry;
     this.#path = path;
     this.#instance = instance;
+  }
+
+  /** The zxid with which the latest reading has set the queue entry. */
+  get touchedAt(): bigint {
+    return this.#touchedAt;
   }
 
   /** Only a write reveals the leader's clock, so this sets the queue entry to the same data. */
@@ -57,6 +74,7 @@ export class Turn {
     ]);
     const [touched] = results;
     if (touched?.kind !== 'set' || znodes === undefined) throw lostError(this.#path);
+    this.#touchedAt = touched.stat.mzxid;
     return { ...znodes, nowMs: touched.stat.mtime, localMs: Date.now() };
   }
 
@@ -75,26 +93,55 @@ export class Turn {
     if (pauseId !== undefined) writing.when(`${path}/${PAUSED}`, { mzxid: BigInt(pauseId) });
     for (const { name } of pauses) writing.delete(`${path}/${name}`);
     if (requestedAt !== undefined) writing.delete(`${path}/${RUN_NOW}`);
-    return (await writing.commit(PATIENTLY)).branch === 'then';
+    return this.#noteWrite(await writing.commit(PATIENTLY));
   }
 
-  /** Stores a record if that works at once. A retry could overwrite a later one. */
+  /** Whether an operator has cancelled the attempt of this turn. */
+  async isCancelled(): Promise<boolean> {
+    const { session } = this;
+    const node = await paced(session, session.signal, () => session.get(this.#path, PATIENTLY));
+    return this.#ownRun(parseRecord(node.text(), this.#path))?.isCancelled === true;
+  }
+
+  /** Stores a record if that works at once, and overwrites no cancellation. */
   note(record: JobRecord): void {
     this.#write(record)
+      .when(this.#path, { mzxid: this.#writtenAt })
       .commit(PATIENTLY)
+      .then((result) => this.#noteWrite(result))
       .catch(() => undefined);
   }
 
-  /** Stores the result of an attempt. Giving up would repeat the job, so refusals are retried. */
-  async save(record: JobRecord): Promise<void> {
-    for (const endMs = performance.now() + this.session.timeoutMs; ; await pause(this.session.signal)) {
-      try {
-        if ((await this.#write(record).commit(PATIENTLY)).branch === 'then') return;
-      } catch (error) {
-        if (isZklError(error) && error.retryable && performance.now() < endMs) continue;
-        throw error;
-      }
-      throw lostError(this.#path);
+  /** Stores a success. It replaces a cancellation, which has come too late. */
+  async saveSuccess(record: JobRecord): Promise<void> {
+    const { branch } = await this.#commitResult(() => this.#write(record));
+    if (branch !== 'then') throw lostError(this.#path);
+  }
+
+  /**
+   * Stores any other result, without losing a cancellation that the attempt has not noticed.
+   *
+   * @param end - Applies the result to the record: `started`, or that with the mark of `cancel`.
+   */
+  async saveFailure(started: JobRecord, end: (record: JobRecord) => JobRecord): Promise<void> {
+    const path = this.#path;
+    let [record, mzxid] = [started, this.#writtenAt];
+    for (;;) {
+      const write = (): Transaction => this.#write(end(record)).when(path, { mzxid }).otherwise().get(path);
+      const { branch, results } = await this.#commitResult(write).catch((error: unknown) => {
+        throw isZklError(error, 'NO_NODE') ? lostError(path) : error;
+      });
+      if (branch === 'then') return;
+      const [found] = results;
+      if (found?.kind !== 'got' || found.stat.mzxid === mzxid) throw lostError(path);
+      mzxid = found.stat.mzxid;
+      // The result replaces a record that was damaged or edited meanwhile.
+      const stored = ifPermitted(() => parseRecord(decodeText(found.data), path));
+      const own = this.#ownRun(stored);
+      if (own?.isCancelled === true) record = { ...started, current: own };
+      // An earlier write may have lost only its response, and a cancellation may have followed it.
+      const isSaved = [stored?.current, ...(stored?.runs ?? [])].some((run) => isSameAttempt(run, started.current!));
+      if (own === undefined && isSaved) return;
     }
   }
 
@@ -108,10 +155,8 @@ export class Turn {
     for (;;) {
       const node = await session.get(path, options);
       const stored = parseRecord(node.text(), path);
-      const isOwn = (run: RunRecord): boolean =>
-        run.startedAt === started.startedAt && run.instance === started.instance;
       // An earlier write may have lost only its response.
-      if (stored?.runs.some((run) => run.outcome === 'succeeded' && isOwn(run))) return;
+      if (stored?.runs.some((run) => run.outcome === 'succeeded' && isSameAttempt(run, started))) return;
       if (stored?.current === undefined || stored.current.token !== started.token) throw lostError(path);
       const writing = session.transaction().when(path, { mzxid: node.stat.mzxid }).set(path, JSON.stringify(record));
       if ((await writing.commit(options)).branch === 'then') return;
@@ -143,7 +188,28 @@ export class Turn {
     }
   }
 
-  #write(record: JobRecord): ReturnType<Session['transaction']> {
+  /** Giving up would repeat the job, so refusals are retried. */
+  async #commitResult(build: () => Transaction): Promise<TransactionResult> {
+    for (const endMs = performance.now() + this.session.timeoutMs; ; await pause(this.session.signal)) {
+      try {
+        return await build().commit(PATIENTLY);
+      } catch (error) {
+        if (!isZklError(error) || !error.retryable || performance.now() >= endMs) throw error;
+      }
+    }
+  }
+
+  /** Returns whether the record was written. */
+  #noteWrite({ branch, zxid }: TransactionResult): boolean {
+    if (branch === 'then') this.#writtenAt = zxid;
+    return branch === 'then';
+  }
+
+  #ownRun(record: JobRecord | undefined): OpenRun | undefined {
+    return record?.current?.token === String(this.entry.czxid) ? record.current : undefined;
+  }
+
+  #write(record: JobRecord): Transaction {
     const { path, czxid } = this.entry;
     return this.session.transaction().when(path, { czxid }).set(this.#path, JSON.stringify(record));
   }

@@ -6,10 +6,17 @@ import { navigate } from '../frame/router.js';
 import { parentOf } from '../paths.js';
 import { ConfirmDialog } from '../ui/confirm-dialog.js';
 import { jobCommand } from '../value/commands.js';
+import { Time } from './job-facts.js';
 import type { Job } from './read-jobs.js';
 
 /** By the subcommand of `zkl schedules` that does the same. */
 const ACTIONS = {
+  cancel: {
+    verb: 'Cancel run',
+    method: 'cancel',
+    effect:
+      'The run is cancelled: its signal is aborted, and its time gets no further attempt. This waits until it has ended. Later times run as usual, and Retry repeats this one.',
+  },
   retry: {
     verb: 'Retry',
     method: 'retry',
@@ -44,28 +51,44 @@ type Action = keyof typeof ACTIONS;
 
 export function JobActions({ job }: { readonly job: Job }) {
   const [chosen, setChosen] = useState<Action>();
+  // The run that was open at the click. A later one may have started before the confirmation.
+  const [scheduledAt, setScheduledAt] = useState<Date>();
+  const open = job.runs.find(({ outcome }) => outcome === 'running' || outcome === 'waiting');
   const hasFailed = job.problems.some(({ kind }) => kind === 'failed');
   const offered: Action[] = ['run', job.isPaused ? 'resume' : 'pause', 'remove'];
   if (hasFailed) offered.unshift('retry');
+  if (open !== undefined) offered.unshift('cancel');
+  const choose = (action: Action): void => {
+    setScheduledAt(action === 'cancel' ? open?.scheduledAt : undefined);
+    setChosen(action);
+  };
   const parent = parentOf(job.path);
   const perform = async (action: Action): Promise<void> => {
-    await new Schedules(client.value, parent)[ACTIONS[action].method](job.name);
+    await new Schedules(client.value, parent)[ACTIONS[action].method](job.name, scheduledAt && { scheduledAt });
     if (action === 'remove') navigate('schedules', may('read', parent) ? parent : '/');
   };
   return (
     <>
       {offered.map((action) => (
-        <button onClick={() => setChosen(action)}>{ACTIONS[action].verb}</button>
+        <button key={action} onClick={() => choose(action)}>
+          {ACTIONS[action].verb}
+        </button>
       ))}
       {chosen && (
         <ConfirmDialog
           title={`${ACTIONS[chosen].verb}: ${escapeControls(job.name)}`}
           verb={ACTIONS[chosen].verb}
-          command={jobCommand(chosen, job.name, parent === SCHEDULES_PATH ? undefined : parent)}
-          isDanger={chosen === 'remove'}
+          command={jobCommand(chosen, job.name, parent === SCHEDULES_PATH ? undefined : parent, scheduledAt)}
+          dismissal={chosen === 'cancel' ? 'Close' : undefined}
+          isDanger={chosen === 'remove' || chosen === 'cancel'}
           onConfirm={() => perform(chosen)}
           onClose={() => setChosen(undefined)}
         >
+          {scheduledAt && (
+            <p>
+              Scheduled for <Time at={scheduledAt} />.
+            </p>
+          )}
           <p>{ACTIONS[chosen].effect}</p>
           {chosen === 'run' && hasFailed && <p>This does not repeat the time that has failed. Retry does.</p>}
         </ConfirmDialog>

@@ -8,6 +8,8 @@ export interface ConfirmDialogProps {
   readonly title: string;
   /** The label of the button that confirms. */
   readonly verb: string;
+  /** The label of the button that closes the dialog. Default: Cancel. */
+  readonly dismissal?: string | undefined;
   /** The `zkl` command that does the same. */
   readonly command?: string | undefined;
   readonly isDanger?: boolean | undefined;
@@ -51,7 +53,7 @@ export function ConfirmDialog(props: ConfirmDialogProps) {
             </code>
           )}
           <button type="button" onClick={close}>
-            {state.isBusy ? 'Close' : 'Cancel'}
+            {state.isBusy ? 'Close' : (props.dismissal ?? 'Cancel')}
           </button>
           <button
             class={props.isDanger ? 'danger' : 'primary'}

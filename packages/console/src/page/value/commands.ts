@@ -40,9 +40,9 @@ export function deleteCommand(path: string, mzxid: bigint, isRecursive: boolean)
 }
 
 /** @param parent - Undefined for the default path. */
-export function jobCommand(action: string, name: string, parent: string | undefined): string {
+export function jobCommand(action: string, name: string, parent: string | undefined, time?: Date): string {
   const flags = [...(parent === undefined ? [] : ['--path', parent]), ...(name.startsWith('-') ? ['--'] : [])];
-  return command('schedules', action, ...flags, name);
+  return command('schedules', action, ...flags, name, ...(time === undefined ? [] : [time.toISOString()]));
 }
 
 const QUOTA_FLAGS = [
