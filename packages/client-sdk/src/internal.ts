@@ -30,7 +30,7 @@ export {
 export { isJobChild, readJob, RUNNERS, RUNNERS_DATA, SCHEDULES_PATH } from './recipes/schedule/job-znodes.js';
 export { isRecipeParent, LAYOUTS } from './recipes/layouts/table.js';
 export { REWIND } from './recipes/internal/layout.js';
-export type { Author, ChangeContext, KeepLatest, Policy, Value, ZnodeChange } from './recipes/internal/layout.js';
+export type { Attribution, ChangeContext, KeepLatest, Policy, Value, ZnodeChange } from './recipes/internal/layout.js';
 export { isBareContainer } from './recipes/leader-election/layout.js';
 export { listChanges, type ChangeListing, type PastChange } from './inspect/list-changes.js';
 export { listJobs } from './inspect/list-jobs.js';

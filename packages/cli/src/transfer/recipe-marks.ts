@@ -15,7 +15,7 @@ import { spooled } from './spool.js';
 export const PARENT = 'parent';
 
 /** Each layout once, under the first of its names, in the order of their precedence. */
-const RECIPES = Object.entries(LAYOUTS).flatMap(([recipe, layout], at) =>
+export const RECIPES = Object.entries(LAYOUTS).flatMap(([recipe, layout], at) =>
   typeof layout === 'function' && Object.values(LAYOUTS).indexOf(layout) === at ? [{ recipe, layout }] : [],
 );
 

@@ -26,7 +26,7 @@ export type Totals = Readonly<Record<Step['kind'], Examples>>;
 export interface Job {
   /** The fields that identify the command in its JSON result. */
   readonly result: JsonObject;
-  /** Returns further fields of that result, once the plan has been reviewed. */
+  /** Returns further fields of that result, once the plan has been carried out. */
   readonly details?: () => JsonObject;
   readonly destination: Snapshot;
   /** Returns the steps. It is called for each pass: to check, to write and to print. */

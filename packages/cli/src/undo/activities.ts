@@ -109,6 +109,6 @@ function groupBy<Key>(writes: readonly Write[], keyOf: (write: Write) => Key): M
   return groups;
 }
 
-function byZxid(a: Write, b: Write): number {
+export function byZxid(a: Pick<Write, 'zxid'>, b: Pick<Write, 'zxid'>): number {
   return Number(a.zxid - b.zxid);
 }

@@ -54,15 +54,15 @@ export function revert(
   circumstances: Circumstances,
 ): Reverted {
   const { changes, now, isNamed } = all;
-  const start = changes.findIndex(({ client }) => authors.has(client));
+  const start = changes.findIndex(({ author }) => authors.has(author));
   // A holder may have read the value that goes back, so its token is raised as in any `undo`.
   const isToken = policy.kind === 'latest' && policy.superseding !== undefined && all.parentWrongSince !== undefined;
   if (start < 0 && !isToken) return { decision: unchanged(all), versions: { ...all, past: undefined, changes: [] } };
   /** Whether a plain `undo` would take back this change of another client. */
   const isOfOthers = (change: Change): boolean => {
-    if (authors.has(change.client) || isCleanup(change)) return false;
-    const verdict = circumstances.authorOf(change);
-    return verdict === 'other' || (verdict === 'unknown' && isNamed);
+    if (authors.has(change.author) || isCleanup(change)) return false;
+    const attribution = circumstances.attributionOf(change);
+    return attribution === 'other' || (attribution === 'unknown' && isNamed);
   };
   const earlier = changes.findLastIndex((change, index) => index < start && isOfOthers(change));
   const later = changes.slice(earlier + 1);
@@ -84,8 +84,8 @@ function unchanged({ now, past, changes }: Versions): Decision {
 }
 
 /** Whether the servers have deleted a container or a TTL znode. */
-function isCleanup({ client, deleted, isExpiry }: Change): boolean {
-  return client === 0n && (isExpiry || deleted?.container === true);
+function isCleanup({ author, deleted, isExpiry }: Change): boolean {
+  return author === 0n && (isExpiry || deleted?.container === true);
 }
 
 function stateBefore(changes: readonly Change[], now: Entry | undefined): Entry | undefined {

@@ -3,7 +3,7 @@ import { hexZxid } from '../base/zxid.js';
 import type { Context } from '../framework/context.js';
 import { showName } from '../output/bytes.js';
 import type { JsonObject } from '../output/output.js';
-import { type Activity, authorsOf, describeWrites, summarize, timeOf } from './activities.js';
+import { type Activity, authorsOf, byZxid, describeWrites, summarize, timeOf } from './activities.js';
 import type { RecentChanges } from './recent-changes.js';
 
 export interface ListOptions {
@@ -57,7 +57,7 @@ function select(
   { limit = LIMIT_DEFAULT, isWanted = () => true }: ListOptions,
 ): { shown: Activity[]; omitted: number } {
   const wanted = timeline.activities.filter(isWanted);
-  const byLastWrite = wanted.toSorted((a, b) => Number(a.writes.at(-1)!.zxid - b.writes.at(-1)!.zxid));
+  const byLastWrite = wanted.toSorted((a, b) => byZxid(a.writes.at(-1)!, b.writes.at(-1)!));
   const lastOf = (isRepeated: boolean): Activity[] =>
     byLastWrite.filter(({ kind }) => (kind === 'repeated') === isRepeated).slice(-limit);
   const kept = new Set([...lastOf(false), ...lastOf(true)]);

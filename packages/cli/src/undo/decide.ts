@@ -4,7 +4,7 @@
  * or queue item repeats work: only the changes that its recipe has not made are taken back.
  */
 import {
-  type Author,
+  type Attribution,
   type ChangeContext,
   isBareContainer,
   type KeepLatest,
@@ -19,7 +19,7 @@ import type { Remark } from './remarks.js';
 export interface Change extends ZnodeChange {
   readonly zxid: bigint;
   /** The session or the hash of the client id that has made it, or 0. */
-  readonly client: bigint;
+  readonly author: bigint;
   /** For a deletion: the znode as it was then. */
   readonly deleted: Entry | undefined;
 }
@@ -45,7 +45,7 @@ export interface Circumstances {
   readonly presentZxid: bigint;
   /** The changes between these zxids, directly after the earlier state, are unknown. */
   readonly gap: { readonly after: bigint; readonly until: bigint } | undefined;
-  readonly authorOf: ChangeContext['authorOf'];
+  readonly attributionOf: ChangeContext['attributionOf'];
 }
 
 export interface Decision {
@@ -64,8 +64,8 @@ export function decide(policy: Policy, versions: Versions, circumstances: Circum
 }
 
 /** The answer of a policy, or else the usual one. */
-export function authorOf(policy: KeepLatest, change: ZnodeChange, context: ChangeContext): Author {
-  return policy.authorOf?.(change, context) ?? (change.type === 'created' || change.isExpiry ? 'recipe' : 'other');
+export function attributionOf(policy: KeepLatest, change: ZnodeChange, context: ChangeContext): Attribution {
+  return policy.attributionOf?.(change, context) ?? (change.type === 'created' || change.isExpiry ? 'recipe' : 'other');
 }
 
 export function isSameValue(a: Value, b: Value): boolean {
@@ -95,28 +95,28 @@ function keepLatest(policy: KeepLatest, versions: Versions, circumstances: Circu
   const moved: { path: string; data: Value }[] = [];
   let { kept } = start;
   let isEarlier = past !== undefined;
-  /** The last change of an unknown author, unless a later one has settled the matter. */
+  /** The last change that is attributed to nobody, unless a later one has settled the matter. */
   let doubtful: Change | undefined;
   for (const change of versions.changes) {
     const { type, before, after } = change;
     // Such as the write of an earlier `undo`.
     if (type !== 'deleted' && isSameValue(after, kept)) continue;
-    let author = authorOf(policy, change, { kept, isEarlier, isNamed, authorOf: circumstances.authorOf });
-    if (author === 'unknown' && type === 'deleted' && isNamed) author = 'other';
-    if (author === 'other' && kept !== undefined) {
+    let attribution = attributionOf(policy, change, { kept, isEarlier, isNamed, attributionOf: circumstances.attributionOf });
+    if (attribution === 'unknown' && type === 'deleted' && isNamed) attribution = 'other';
+    if (attribution === 'other' && kept !== undefined) {
       if (type !== 'deleted') continue;
       const revived = policy.afterDeletion?.(kept);
       if (revived !== undefined && now === undefined) remarks.add('droppedRun');
       kept = revived ?? kept;
       if (policy.returnsAt === undefined) continue;
       moved.push({ path: policy.returnsAt(path, change.zxid), data: kept });
-    } else if (author === 'unknown') doubtful = change;
+    } else if (attribution === 'unknown') doubtful = change;
     else {
       const usesValue = type === 'deleted' ? policy.returnsAt !== undefined : policy.value !== 'independent';
       const wasRight = isSameValue(before, kept) && doubtful?.type !== 'set';
       if (usesValue && kept !== undefined && !wasRight) remarks.add('diverged');
-      if (author === 'presumed') remarks.add('presumed');
-      else if (author === 'recipe' && change.followsEphemeral) remarks.add('acknowledged');
+      if (attribution === 'presumed') remarks.add('presumed');
+      else if (attribution === 'recipe' && change.followsEphemeral) remarks.add('acknowledged');
       if (doubtful && (!doubtful.deleted || isSameValue(after, doubtful.before))) doubtful = undefined;
     }
     kept = after;
@@ -127,7 +127,7 @@ function keepLatest(policy: KeepLatest, versions: Versions, circumstances: Circu
   if (doubtful?.deleted) remarks.add('unknownDeletion');
   else if (doubtful !== undefined && !isSameValue(kept, valueOf(past))) remarks.add('unknownValue');
   const isUsedSince = (zxid: bigint): boolean =>
-    versions.changes.some((each) => each.zxid >= zxid && circumstances.authorOf(each) === 'recipe');
+    versions.changes.some((each) => each.zxid >= zxid && circumstances.attributionOf(each) === 'recipe');
   // A holder that has read the wrong value would overwrite the right one.
   const hasStaleReader = parentWrongSince !== undefined && isUsedSince(parentWrongSince + 1n);
   const raised = hasStaleReader ? policy.superseding?.(kept, presentZxid, presentZxid) : undefined;
@@ -160,15 +160,15 @@ function afterGap(
   if ((isFixed || isSameZnode) && isSameValue(before, after)) return { kept: before };
   const zxid = first ? undefined : now?.mzxid;
   const unlisted = { zxid, next: first, write: [], followsEphemeral: false, isExpiry: false, extent: undefined };
-  const context = { authorOf: circumstances.authorOf, isEarlier: true, isNamed };
-  const authorAfter = (kept: Value): Author =>
-    authorOf(policy, { type: 'set', path, before, after, ...unlisted }, { ...context, kept });
-  if (isFixed && isSameZnode && authorAfter(before) !== 'unknown') return { kept: before };
-  if (isSameZnode && authorAfter(before) === 'recipe') return { kept: after };
+  const context = { attributionOf: circumstances.attributionOf, isEarlier: true, isNamed };
+  const attributionAfter = (kept: Value): Attribution =>
+    attributionOf(policy, { type: 'set', path, before, after, ...unlisted }, { ...context, kept });
+  if (isFixed && isSameZnode && attributionAfter(before) !== 'unknown') return { kept: before };
+  if (isSameZnode && attributionAfter(before) === 'recipe') return { kept: after };
   const raised = policy.superseding?.(before, gap.until, presentZxid);
   if (raised !== undefined)
-    return authorAfter(raised) === 'recipe' ? { kept: after } : { kept: raised, isRaised: true };
-  const stays = after !== undefined && (policy.value !== 'independent' || authorAfter(before) !== 'other');
+    return attributionAfter(raised) === 'recipe' ? { kept: after } : { kept: raised, isRaised: true };
+  const stays = after !== undefined && (policy.value !== 'independent' || attributionAfter(before) !== 'other');
   return {
     kept: stays ? after : after !== undefined || policy.ifForgotten === 'earlier' ? before : undefined,
     isLost: true,

@@ -5,7 +5,7 @@ import { epochOf, hexZxid } from '../base/zxid.js';
 import { showName } from '../output/bytes.js';
 import { countOf } from '../output/stat.js';
 import { isBelow, nameOf, parentOf } from '../transfer/entry.js';
-import { type Activity, describeWrites, optionsFor, timeOf } from './activities.js';
+import { type Activity, byZxid, describeWrites, optionsFor, timeOf } from './activities.js';
 import { isAnotherClient, PAUSE_MS_MAX, SLOW_PAUSE_MS_MAX } from './loops.js';
 import {
   changesOf,
@@ -52,7 +52,7 @@ export function doubtsAbout(
   const { operations, activities, reactions } = timeline;
   const later = operations.filter((each) => lastOf(each).zxid > at);
   const isSplit = ({ zxid, parts }: Operation): boolean => parts.length > 1 && zxid <= at;
-  const first = earliest(later.filter((each) => !isSplit(each)));
+  const [first] = later.filter((each) => !isSplit(each)).sort(byZxid);
   // A given zxid may be a script's checkpoint between two steps, so a guess must not fail it.
   const ifDefault = (zxid: bigint, doubt: Doubt | undefined): Doubt | undefined =>
     given === undefined && at === zxid - 1n ? doubt : doubt && { note: doubt.note };
@@ -104,7 +104,7 @@ function namedItself({ operations, activities }: Timeline, at: bigint, given: Un
   const isFromList = ({ kind, writes: [first] }: Activity): boolean =>
     kind !== 'repeated' && first!.zxid === at + 1n && first!.author !== 0n;
   const offer = 'zxid' in given && activities.some(isFromList) ? '' : ` ${optionBefore(named)} goes back to before it.`;
-  return { note: `The change at that very moment stays: ${describeOperation(named)}.${offer}` };
+  return { note: `The change at that very moment stays: ${describeWrites(named.writes)}.${offer}` };
 }
 
 function reaction(cause: readonly Write[]): Doubt {
@@ -137,14 +137,14 @@ function withoutOthers({ writes }: Operation, at: bigint, doubt: Doubt | undefin
 function inside(operation: Operation, at: bigint): Doubt | undefined {
   if (operation.zxid > at) return undefined;
   return {
-    note: `That moment is within a change: ${describeOperation(operation)}. ${optionBefore(operation)} goes back to before all of it.`,
+    note: `That moment is within a change: ${describeWrites(operation.writes)}. ${optionBefore(operation)} goes back to before all of it.`,
   };
 }
 
 function restOfLoop(operation: Operation): Doubt {
   const isIncomplete = operation.loop !== 'recurring';
   return {
-    note: `The earlier deletions of ${isIncomplete ? 'a loop' : 'what looks like a recurring cleanup'} stay: it has ${describeOperation(operation)} since ${timeOf(operation)}. ${optionBefore(operation)} takes back all of it.`,
+    note: `The earlier deletions of ${isIncomplete ? 'a loop' : 'what looks like a recurring cleanup'} stay: it has ${describeWrites(operation.writes)} since ${timeOf(operation)}. ${optionBefore(operation)} takes back all of it.`,
     isIncomplete,
   };
 }
@@ -238,7 +238,7 @@ function earlierPart(
   }
   if (start === operation) return undefined;
   return {
-    note: `Some changes shortly before stay, from ${timeOf(start)} on, beginning with ${describeOperation(start)}. If they are part of the mistake, pass ${optionBefore(start)}.`,
+    note: `Some changes shortly before stay, from ${timeOf(start)} on, beginning with ${describeWrites(start.writes)}. If they are part of the mistake, pass ${optionBefore(start)}.`,
     isIncomplete,
   };
 }
@@ -278,14 +278,6 @@ function isByHand(write: Write, earlier: Write): boolean {
   if (endsWithDeletion(earlier) && endsWithDeletion(write) && isBelow(topOf(earlier), top)) return false;
   const isNewAncestor = ({ type, path }: PastChange): boolean => type === 'created' && isBelow(top, path);
   return write.changes.every((change) => change.path === top || isBelow(change.path, top) || isNewAncestor(change));
-}
-
-function earliest(operations: readonly Operation[]): Operation | undefined {
-  return operations.reduce<Operation | undefined>((min, each) => (min && min.zxid < each.zxid ? min : each), undefined);
-}
-
-function describeOperation({ writes }: Operation): string {
-  return describeWrites(writes);
 }
 
 function deletes({ writes }: Operation): boolean {

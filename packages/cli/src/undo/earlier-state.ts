@@ -14,7 +14,6 @@ import type { Snapshot } from '../transfer/snapshot.js';
 import { showLastChanges } from './change-list.js';
 import { type Doubts, doubtsAbout, type Origin } from './doubts.js';
 import type { RecentChanges } from './recent-changes.js';
-import { ofAuthors } from './timeline.js';
 import { undoLine } from './undo-line.js';
 
 export const USE_BACKUP =
@@ -46,7 +45,8 @@ export function chooseMoment(
   const { timeline } = recent;
   const takesNothingBack = (timeline.operations.at(-1)?.writes.at(-1)?.zxid ?? 0n) <= at;
   if (takesNothingBack || (until === undefined && backup === undefined)) showLastChanges(context, recent);
-  const doubts = doubtsAbout(recent.listing, by ? ofAuthors(timeline, by) : timeline, at, until, origin);
+  const operations = timeline.operations.filter(({ writes }) => writes.some(({ author }) => by?.has(author) ?? true));
+  const doubts = doubtsAbout(recent.listing, { ...timeline, operations }, at, until, origin);
   if (until !== undefined || dryRun === true || canConfirm(context)) return { at, doubts };
   showNotes(context.output, doubts.notes);
   throw atRequired(context, present.root, doubts.betterAt ?? at, kept);

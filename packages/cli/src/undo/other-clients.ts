@@ -4,7 +4,7 @@ import { hexZxid } from '../base/zxid.js';
 import { callOptions, type Context } from '../framework/context.js';
 import { isWrite, type Step } from '../transfer/plan.js';
 import { Examples } from '../transfer/report.js';
-import { type Activity, authorsOf, describeWrites, optionsFor } from './activities.js';
+import { type Activity, authorsOf, byZxid, describeWrites, optionsFor } from './activities.js';
 import { changesOf, type Write } from './operations.js';
 import type { RecentChanges } from './recent-changes.js';
 import type { EarlierTree } from './target.js';
@@ -41,7 +41,7 @@ export class OtherClients {
     const { znodes } = this.#recent;
     if (znodes.recipes.policyOf(step.path).kind !== 'rewind') return;
     const changes = znodes.after(step.path, this.#past.zxid);
-    if (changes.some(({ client }) => client !== 0n && !this.#authors.has(client))) this.#paths.add(step.path);
+    if (changes.some(({ author }) => author !== 0n && !this.#authors.has(author))) this.#paths.add(step.path);
   }
 
   /** Call it after each step has been inspected. */
@@ -93,7 +93,7 @@ function firstChange(activities: readonly Activity[], at: bigint): readonly Writ
     .filter(({ kind, writes }) => kind !== 'repeated' || writes[0]!.zxid === at + 1n)
     .map(({ writes }) => writes.filter(({ zxid }) => zxid > at))
     .filter((writes) => writes.length > 0)
-    .sort((a, b) => Number(a[0]!.zxid - b[0]!.zxid));
+    .sort((a, b) => byZxid(a[0]!, b[0]!));
   return first;
 }
 

@@ -23,7 +23,7 @@ export class RecentChanges {
   }
 
   /**
-   * @param isEnough - Whether one server's change history reaches back far enough.
+   * @param isEnough - Whether one server's change history, with the log, reaches back far enough.
    * @param log - The changes that come before those of the servers.
    */
   static async read(
@@ -35,11 +35,12 @@ export class RecentChanges {
     const client: Client = await context.connection.client();
     const { root, zxid } = present;
     const call = callOptions(context);
-    const listing = await listChanges(client, root, zxid, isEnough, call).catch((error: unknown) => {
+    const withLog = (listing: ChangeListing): ChangeListing => log?.before(listing) ?? listing;
+    const listing = await listChanges(client, root, zxid, (each) => isEnough(withLog(each)), call).catch((error: unknown) => {
       if (!isZklError(error, 'UNIMPLEMENTED')) throw error;
       return undefined;
     });
-    const recent = new RecentChanges(present, listing && log ? log.before(listing) : listing);
+    const recent = new RecentChanges(present, listing && withLog(listing));
     if (!isJobChild(nameOf(root)) || parentOf(root) === '') return recent;
     // The root may belong to a job whose record is outside the subtree.
     const [parent] = (await client.multiRead([{ get: parentOf(root) }], call)).answers;

@@ -1,15 +1,14 @@
-import { isBareContainer, type KeepLatest, LAYOUTS, type Policy, REWIND } from '@zkl/client-sdk/internal';
+import { isBareContainer, type KeepLatest, type Policy, REWIND } from '@zkl/client-sdk/internal';
 import { type Entry, parentOf } from '../transfer/entry.js';
+import { RECIPES } from '../transfer/recipe-marks.js';
 
 const SUFFIX = /\d{10}$/;
-/** In the order of their precedence. */
-const RECIPES = [...new Set(Object.values(LAYOUTS))].filter((layout) => typeof layout === 'function');
 
 /** A sequential znode may be an item of another library's queue, or a descendant of one. */
 const SEQUENTIAL: KeepLatest = {
   kind: 'latest',
   value: 'fixed',
-  authorOf({ type, extent, followsEphemeral }, { isEarlier }) {
+  attributionOf({ type, extent, followsEphemeral }, { isEarlier }) {
     if (type !== 'deleted') return type === 'set' && isEarlier ? 'other' : 'recipe';
     if (extent === 'parent') return isEarlier ? 'other' : 'unknown';
     if (followsEphemeral && extent === 'alone') return 'recipe';
@@ -21,7 +20,7 @@ const SEQUENTIAL: KeepLatest = {
 export class RecipeZnodes {
   readonly #root: string;
   /** Each layout, with the paths that it has marked. A path keeps its first mark. */
-  readonly #layouts = RECIPES.map((layout) => {
+  readonly #layouts = RECIPES.map(({ layout }) => {
     const marks = new Map<string, Policy>();
     const mark = (path: string, policy: Policy): void => void (marks.has(path) || marks.set(path, policy));
     return { layout, marks, mark };
@@ -94,6 +93,6 @@ function overlaid(overlay: KeepLatest | undefined, base: Policy): Policy {
   return {
     ...base,
     value: overlay.value,
-    authorOf: (change, context) => overlay.authorOf?.(change, context) ?? base.authorOf?.(change, context),
+    attributionOf: (change, context) => overlay.attributionOf?.(change, context) ?? base.attributionOf?.(change, context),
   };
 }

@@ -27,7 +27,7 @@ export async function requireSameWrites(
 ): Promise<void> {
   using later = await readSubtree(context, past.root, { withAttributes: true, withZxids: past.isBackup });
   const isEnough = (listing: ChangeListing): boolean =>
-    (log?.before(listing) ?? listing).rememberedAfter <= past.zxid && (listing.hasAuthors || past.by === undefined);
+    listing.rememberedAfter <= past.zxid && (listing.hasAuthors || past.by === undefined);
   const recent = await RecentChanges.read(context, later, isEnough, log);
   if (past.by !== undefined) requireAuthors(recent.listing, past.zxid);
   using target = await targetOf(past, later, recent);

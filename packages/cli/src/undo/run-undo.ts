@@ -52,7 +52,7 @@ export async function runUndo(context: Context, root: string, options: UndoOptio
   const isEnough = (listing: ChangeListing): boolean =>
     (listing.hasAuthors || by === undefined) &&
     (backup
-      ? (log?.before(listing) ?? listing).rememberedAfter <= backup.zxid
+      ? listing.rememberedAfter <= backup.zxid
       : until !== undefined && reaches(listing, until));
   const recent = await RecentChanges.read(context, present, isEnough, log);
   const cluster = backup || canConfirm(context) ? await readClusterName(context) : undefined;

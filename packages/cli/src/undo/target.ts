@@ -133,7 +133,7 @@ class Builder {
     this.#pastZxid = pastZxid;
     this.#by = by;
     this.#znodes = znodes;
-    this.#circumstances = { presentZxid: present.zxid, gap, authorOf: znodes.authorsAfter(pastZxid) };
+    this.#circumstances = { presentZxid: present.zxid, gap, attributionOf: znodes.attributionsAfter(pastZxid) };
     this.#ttlCircumstances = { ...this.#circumstances, gap: gap ?? ttlGap };
     this.#skippedSequences = findSkippedSequences(present);
   }

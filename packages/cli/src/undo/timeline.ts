@@ -12,12 +12,6 @@ export interface Timeline {
   readonly reactions: Reactions;
 }
 
-/** Only the operations in which one of these authors has a part. */
-export function ofAuthors(timeline: Timeline, authors: ReadonlySet<bigint>): Timeline {
-  const operations = timeline.operations.filter(({ writes }) => writes.some(({ author }) => authors.has(author)));
-  return { ...timeline, operations };
-}
-
 export function timelineOf(changes: readonly PastChange[], operations: readonly Operation[]): Timeline {
   return { operations, activities: activitiesOf(operations), reactions: new Reactions(changes, operations) };
 }

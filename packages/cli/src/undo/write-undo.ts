@@ -57,11 +57,9 @@ export async function writeUndo(context: Context, undo: Undo): Promise<number> {
         undoAt: hexZxid(present.zxid),
         notRestored: target.notRestored,
         complete: undo.isComplete,
-        get undoBy(): string | null {
-          return undoBy ?? null;
-        },
         lastChanges: output.json ? lastChangesOf(recent) : [],
       },
+      details: () => ({ undoBy: undoBy ?? null }),
       destination: present,
       options,
       beganMs,

@@ -1,7 +1,7 @@
-import type { Author, PastChange, Value, ZnodeChange } from '@zkl/client-sdk/internal';
+import type { Attribution, PastChange, Value, ZnodeChange } from '@zkl/client-sdk/internal';
 import { type Entry, isBelow, parentOf, toAbsolute, toRelative } from '../transfer/entry.js';
 import type { Snapshot } from '../transfer/snapshot.js';
-import { authorOf, type Change, isSameValue } from './decide.js';
+import { attributionOf, type Change, isSameValue } from './decide.js';
 import { RecipeZnodes } from './recipe-znodes.js';
 
 type Draft = { -readonly [Key in keyof Change]: Change[Key] };
@@ -9,14 +9,14 @@ type Draft = { -readonly [Key in keyof Change]: Change[Key] };
 /** A larger write may be one of the transactions of an `apply`. */
 const BATCH_CHANGES_MAX = 255;
 
-/** The listed changes of a subtree by znode, each with its result and its author. */
+/** The listed changes of a subtree by znode, each with its result and its attribution. */
 export class ZnodeChanges {
   readonly recipes: RecipeZnodes;
   readonly #root: string;
   /** By absolute path, oldest first. */
   readonly #byPath = new Map<string, Draft[]>();
   readonly #parents = new Set<string>();
-  readonly #listedAuthorOf = this.authorsAfter(0n);
+  readonly #listedAttributionOf = this.attributionsAfter(0n);
   /** Cached, because each change of a write asks. */
   readonly #isBatch = new Map<Change['write'], boolean>();
 
@@ -64,11 +64,11 @@ export class ZnodeChanges {
     return this.#byPath.keys();
   }
 
-  /** Returns the author of any change after a zxid, judged by the changes since then. */
-  authorsAfter(zxid: bigint): (change: ZnodeChange) => Author {
-    const authors = new Map<ZnodeChange, Author>();
-    const find = (wanted: ZnodeChange): Author => {
-      const known = authors.get(wanted);
+  /** Returns the attribution of any change after a zxid, judged by the changes since then. */
+  attributionsAfter(zxid: bigint): (change: ZnodeChange) => Attribution {
+    const found = new Map<ZnodeChange, Attribution>();
+    const find = (wanted: ZnodeChange): Attribution => {
+      const known = found.get(wanted);
       if (known !== undefined) return known;
       const policy = this.recipes.policyOf(wanted.path);
       if (policy.kind !== 'latest') return policy.kind === 'never' ? 'recipe' : 'other';
@@ -76,11 +76,11 @@ export class ZnodeChanges {
       const isNamed = wanted.path === this.#root;
       let kept: Value = changes[0]?.before;
       for (const change of changes) {
-        const author = authorOf(policy, change, { kept, isEarlier: true, isNamed, authorOf: find });
-        authors.set(change, author);
-        if (author !== 'other') kept = change.after;
+        const attribution = attributionOf(policy, change, { kept, isEarlier: true, isNamed, attributionOf: find });
+        found.set(change, attribution);
+        if (attribution !== 'other') kept = change.after;
       }
-      return authors.get(wanted) ?? 'unknown';
+      return found.get(wanted) ?? 'unknown';
     };
     return find;
   }
@@ -92,8 +92,8 @@ export class ZnodeChanges {
     const change = this.#find(path, zxid, type);
     // Such as the renewal of a TTL znode.
     if (type === 'set' && isSameValue(change.before, change.after)) return true;
-    const author = this.#listedAuthorOf(change);
-    if (author !== 'unknown') return author !== 'other';
+    const attribution = this.#listedAttributionOf(change);
+    if (attribution !== 'unknown') return attribution !== 'other';
     if (type !== 'deleted') return type === 'set';
     return path !== this.#root && (change.extent === 'alone' || this.#isBatchOfConsumer(change.write));
   }
@@ -101,7 +101,7 @@ export class ZnodeChanges {
   /** Whether a small write has only changes that `undo` leaves, such as taking or moving items. */
   #isBatchOfConsumer(write: Change['write']): boolean {
     if (write.length < 2 || write.length > BATCH_CHANGES_MAX) return false;
-    const stays = (each: ZnodeChange): boolean => each.extent !== 'parent' && this.#listedAuthorOf(each) !== 'other';
+    const stays = (each: ZnodeChange): boolean => each.extent !== 'parent' && this.#listedAttributionOf(each) !== 'other';
     const isBatch = this.#isBatch.get(write) ?? write.every(stays);
     this.#isBatch.set(write, isBatch);
     return isBatch;
@@ -112,14 +112,14 @@ export class ZnodeChanges {
     if (type !== 'set' || path === this.#root) return false;
     const policy = this.recipes.policyOf(path);
     return (
-      policy.kind === 'latest' && !!policy.isOverlay && this.#listedAuthorOf(this.#find(path, zxid, type)) === 'recipe'
+      policy.kind === 'latest' && !!policy.isOverlay && this.#listedAttributionOf(this.#find(path, zxid, type)) === 'recipe'
     );
   }
 
   /** Whether a write has only brought back earlier values, as `undo` or an `import` does. */
   isUndo({ path, zxid, type }: Pick<PastChange, 'path' | 'zxid' | 'type'>): boolean {
     const written = this.#find(path, zxid, type).write.filter(
-      (change) => change.type !== 'deleted' && this.#listedAuthorOf(change) === 'other',
+      (change) => change.type !== 'deleted' && this.#listedAttributionOf(change) === 'other',
     );
     const isReturn = ({ path: changed, before, after }: ZnodeChange): boolean => {
       const earlier = this.#byPath.get(changed)!.filter((each) => each.zxid < zxid);
@@ -157,7 +157,7 @@ function toChange(
     type,
     path,
     zxid,
-    client: author,
+    author,
     write,
     before: type === 'created' ? undefined : previousData,
     after: type === 'deleted' ? undefined : null,

@@ -5,7 +5,7 @@ const TTL_ZNODE: KeepLatest = {
   kind: 'latest',
   value: 'fixed',
   ifForgotten: 'earlier',
-  authorOf({ type, before, isExpiry, extent }, { isEarlier, isNamed }) {
+  attributionOf({ type, before, isExpiry, extent }, { isEarlier, isNamed }) {
     // An overwrite looks like the takeover of a lease, which must not return to its last owner.
     if (type === 'set') return !isEarlier ? 'recipe' : isNamed ? 'other' : 'unknown';
     if (type === 'created' || isExpiry || extent === 'parent') return undefined;

@@ -27,7 +27,7 @@ const HIGHEST_TOKEN: KeepLatest = {
   value: 'independent',
   guardsParent: true,
   ifForgotten: 'earlier',
-  authorOf(change, { kept }) {
+  attributionOf(change, { kept }) {
     const [highest, next] = [parseToken(kept), parseToken(change.after)];
     if (next === undefined) return 'other';
     if (highest !== undefined && next.token < highest.token)
@@ -50,17 +50,17 @@ function fencedValue(tokenMzxid: bigint | undefined): KeepLatest {
     value: 'progress',
     isOverlay: true,
     ifForgotten: 'earlier',
-    authorOf(change, { authorOf }) {
+    attributionOf(change, { attributionOf }) {
       // The application creates the znode, with a value from which holders would start again.
       if (change.type !== 'set') return change.type === 'created' ? 'other' : undefined;
       if (change.write.length === 0) {
         // A forgotten value is trusted only if a holder has written it, or has continued from it.
         const { zxid, next } = change;
-        if (next !== undefined) return next.type === 'set' && authorOf(next) === 'recipe' ? 'recipe' : 'unknown';
+        if (next !== undefined) return next.type === 'set' && attributionOf(next) === 'recipe' ? 'recipe' : 'unknown';
         return zxid !== undefined && zxid === tokenMzxid ? 'recipe' : 'unknown';
       }
       const token = tokenChangeOf(change);
-      return token !== undefined && authorOf(token) === 'recipe' ? 'recipe' : undefined;
+      return token !== undefined && attributionOf(token) === 'recipe' ? 'recipe' : undefined;
     },
   };
 }

@@ -43,14 +43,14 @@ export interface ZnodeChange {
 }
 
 /**
- * Who has made a change, which decides what `undo` does about it.
+ * Whether a change is the work of the recipe, which decides what `undo` does about it.
  *
  * - `recipe`: it is progress, and stays.
  * - `presumed`: the same, but a mistake would look alike, so `undo` mentions it.
  * - `unknown`: it stays, and `undo` exits with 4.
  * - `other`: it is taken back.
  */
-export type Author = 'recipe' | 'presumed' | 'unknown' | 'other';
+export type Attribution = 'recipe' | 'presumed' | 'unknown' | 'other';
 
 /** What `undo` knows about a znode when it comes to one of its changes. */
 export interface ChangeContext {
@@ -61,7 +61,7 @@ export interface ChangeContext {
   /** The user has named this path. */
   readonly isNamed: boolean;
   /** For a change of another znode. */
-  readonly authorOf: (change: ZnodeChange) => Author;
+  readonly attributionOf: (change: ZnodeChange) => Attribution;
 }
 
 /** The znode gets the last state that its recipe gave it. */
@@ -73,7 +73,7 @@ export interface KeepLatest {
    */
   readonly value: 'fixed' | 'progress' | 'independent';
   /** Undefined for the usual answer: `recipe` for a creation or an expiry, or else `other`. */
-  readonly authorOf?: (change: ZnodeChange, context: ChangeContext) => Author | undefined;
+  readonly attributionOf?: (change: ZnodeChange, context: ChangeContext) => Attribution | undefined;
   /** It restricts the use of its parent, so both are created in one transaction. */
   readonly guardsParent?: boolean;
   /**

@@ -9,7 +9,7 @@ const ITEM_PATH = /\/items\/((?:0x[0-9a-f]+-)*)item-\d{10}$/;
 const ITEM: KeepLatest = {
   kind: 'latest',
   value: 'fixed',
-  authorOf({ type, path, write, followsEphemeral }) {
+  attributionOf({ type, path, write, followsEphemeral }) {
     // An acknowledgement deletes the claim and the item, and nothing else.
     if (type === 'deleted') return followsEphemeral && write.length === 1 ? 'recipe' : 'other';
     if (type === 'set' || ITEM_PATH.exec(path)?.[1] !== '') return undefined;

@@ -22,7 +22,7 @@ const RECORD: KeepLatest = {
   value: 'progress',
   // An empty value starts a new record.
   ifForgotten: 'empty',
-  authorOf({ type, after }, { kept }) {
+  attributionOf({ type, after }, { kept }) {
     const record = recordOf(after);
     if (record === undefined) return 'other';
     const isOlder = (record.plannedAt ?? Infinity) < (recordOf(kept)?.plannedAt ?? 0);
@@ -41,7 +41,7 @@ const PAUSE: KeepLatest = {
   kind: 'latest',
   value: 'fixed',
   guardsParent: true,
-  authorOf({ type, path, write: [, next] }) {
+  attributionOf({ type, path, write: [, next] }) {
     const isResumed = type === 'deleted' && next?.type === 'created';
     return isResumed && next.path.startsWith(`${parentOf(path)}/${RESUMED}`) ? 'recipe' : undefined;
   },
@@ -52,15 +52,15 @@ const PAST_PAUSE: KeepLatest = {
   kind: 'latest',
   value: 'fixed',
   guardsParent: true,
-  authorOf: ({ type, path, write: [first] }, { authorOf }) =>
-    type === 'deleted' && first?.type === 'set' && first.path === parentOf(path) ? authorOf(first) : undefined,
+  attributionOf: ({ type, path, write: [first] }, { attributionOf }) =>
+    type === 'deleted' && first?.type === 'set' && first.path === parentOf(path) ? attributionOf(first) : undefined,
 };
 
 /** The parents of the ephemeral znodes of instances. */
 const PARENT: KeepLatest = {
   kind: 'latest',
   value: 'independent',
-  authorOf: ({ type, path, after = null }) =>
+  attributionOf: ({ type, path, after = null }) =>
     type === 'set' && path.endsWith(INSTANCES) && (after === null || decodeText(after) === LISTED_DATA)
       ? 'recipe'
       : undefined,
