@@ -193,6 +193,16 @@ test('an export with the state of recipes is written with a note, and later stat
   expect(Object.values(await site.dump(`${root}/mails/items`))).toEqual([null, 'first', 'second']);
 });
 
+test('an export that brings back a consumed item says so, unless the subtree is new', async () => {
+  const root = await site.tree({ a: '1' });
+  await zkl.enqueue(client, `${root}/mails`, 'first');
+  const words = ['--from-file', await saved((await site.run(['export', root])).stdout), '--prune'];
+  const item = `${root}/mails/items/item-0000000000`;
+  await client.transaction().delete(item).delete(`${root}/a`).commit();
+  expect((await site.run(['import', root, ...words])).stderr).toContain(`creates 1 znode (${item}) of recipes`);
+  expect(await resultOf('import', `${root}/copy`, ...words)).toMatchObject({ notes: [] });
+});
+
 test.for([
   ['fences', (path: string) => zkl.fencedGet(client, path, 1n)],
   ['enqueues below', (path: string) => zkl.enqueue(client, path, 'x')],
@@ -252,4 +262,12 @@ test('the result counts all znodes of a recipe, and lists the first 1,000', asyn
   }
   const { kept } = await resultOf('apply', emptyDirectory, root, '--prune');
   expect(kept).toMatchObject([{ count: 5_000, paths: { length: 1_000 } }]);
+});
+
+test('a directory has no kinds of znodes that could differ', async () => {
+  const root = await site.tree({});
+  await client.create(`${root}/lease`, 'x', { ttlMs: HOUR_MS });
+  await client.create(`${root}/container`, 'x', { mode: 'container' });
+  const directory = await site.files({ lease: 'x', container: 'x' });
+  expect(await resultOf('apply', directory, root, '--prune')).toMatchObject({ notes: [] });
 });

@@ -20,6 +20,7 @@ export class PlanCheck {
   /** False once `finish` has found that the cluster cannot take `advance` steps. */
   canAdvance = true;
   readonly #options: TransferOptions;
+  readonly #hasKinds: boolean;
   readonly #acls = new Examples();
   readonly #otherKinds = new Examples();
   readonly #ttls = new Examples();
@@ -31,8 +32,10 @@ export class PlanCheck {
   /** The paths beyond ASCII that only one side has, by their composed form. True for the source. */
   readonly #unmatched = new Map<string, boolean>();
 
-  constructor(options: TransferOptions) {
+  /** @param hasKinds - The source says which znodes are containers or have a TTL. */
+  constructor(options: TransferOptions, hasKinds: boolean) {
     this.#options = options;
+    this.#hasKinds = hasKinds;
   }
 
   add({ kind, path, wanted, current, wouldCollide, next = 0, copy }: Step): void {
@@ -44,7 +47,7 @@ export class PlanCheck {
       this.#longPaths.add(`${path.slice(0, 60)}...`);
     if (wanted && current) {
       const isSameKind = !wanted.container === !current.container && wanted.ttlMs === current.ttlMs;
-      if (!isSameKind && wanted.data !== undefined) this.#otherKinds.add(path);
+      if (this.#hasKinds && !isSameKind && wanted.data !== undefined) this.#otherKinds.add(path);
     } else if (copy === undefined && /[^ -~]/.test(path)) {
       const [composed, isWanted] = [path.normalize(), wanted !== undefined];
       if (this.#unmatched.get(composed) === !isWanted) this.#lookalikes.add(composed);

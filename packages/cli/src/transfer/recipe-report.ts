@@ -1,6 +1,7 @@
 import type { JsonObject } from '../output/output.js';
+import type { Entry } from './entry.js';
 import type { Step } from './plan.js';
-import { PARENT } from './recipe-marks.js';
+import { PARENT, RECIPES } from './recipe-marks.js';
 import { Examples } from './report.js';
 
 /** How many paths of each recipe the JSON result lists. */
@@ -12,12 +13,17 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
   [PARENT]: 'that locks and other recipes use as parents',
 };
 
-/** Reports what a plan does with the znodes that `markRecipes` has marked. */
+/** Reports what a plan does with the znodes of recipes, as `markRecipes` marks them. */
 export class RecipeReport {
   readonly #kept = new Map<string, { readonly examples: Examples; readonly paths: string[] }>();
   readonly #overwritten = new Examples();
+  readonly #created = new Examples();
+  /** In a new subtree, no recipe can have finished with what is created. */
+  #isExisting = false;
 
-  add({ kind, path, current }: Step): void {
+  add({ kind, path, wanted, current }: Step): void {
+    this.#isExisting ||= current !== undefined;
+    if (kind === 'create' && this.#isExisting && isOfRecipe(path, wanted!)) this.#created.add(path);
     const recipe = current?.recipe;
     if (recipe === undefined) return;
     if (kind === 'update') this.#overwritten.add(path);
@@ -45,6 +51,17 @@ export class RecipeReport {
         `The input overwrites ${this.#overwritten.describe('znode')} of recipes. An older token admits a stale ` +
           'lock holder, and an older record repeats work. `undo` restores a subtree without that.',
       );
+    if (isExport && this.#created.count > 0)
+      notes.push(
+        `The input creates ${this.#created.describe('znode')} of recipes. An item that was acknowledged since ` +
+          'the export is delivered again. `undo` restores a subtree without that.',
+      );
     return notes;
   }
+}
+
+function isOfRecipe(path: string, entry: Entry): boolean {
+  let isMarked = false;
+  for (const { layout } of RECIPES) layout(path, entry, () => (isMarked = true));
+  return isMarked;
 }

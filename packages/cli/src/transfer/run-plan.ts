@@ -29,6 +29,8 @@ export interface Job {
   /** Returns further fields of that result, once the plan has been carried out. */
   readonly details?: () => JsonObject;
   readonly destination: Snapshot;
+  /** The source cannot say which znodes are containers or have a TTL, as a directory cannot. */
+  readonly lacksKinds?: boolean;
   /** Returns the steps. It is called for each pass: to check, to write and to print. */
   readonly steps: () => Iterable<Step>;
   /** Called before the first write. Throws to refuse the plan, or returns notes for the user. */
@@ -61,7 +63,7 @@ export async function runPlan(context: Context, job: Job): Promise<number> {
   const { destination, options } = job;
   const client = await context.connection.client();
   const parents = await missingParents(context, client, destination);
-  const check = new PlanCheck(options);
+  const check = new PlanCheck(options, job.lacksKinds !== true);
   function* steps(): Generator<Step> {
     let isFirst = true;
     for (const step of job.steps()) {

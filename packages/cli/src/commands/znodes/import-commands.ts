@@ -198,10 +198,11 @@ async function synchronize(context: Context, request: Request): Promise<number> 
   const reviewHint = `Review the differences with --dry-run, then run the command again${at === undefined ? '' : ' with the new zxid'}.`;
   return await runPlan(context, {
     ...{ result, destination, options, beganMs },
+    lacksKinds: !isImport,
     steps: () => (isImport ? withSequences(compare()) : compare()),
     inspect: (step) => {
       check.add(step);
-      recipes.add(step);
+      if (prune) recipes.add(step);
       if (at !== undefined && isWrite(step) && step.kind !== 'advance') reviewed.set(step.path, step.kind);
     },
     review: async (totals) => {
