@@ -21,7 +21,8 @@ const site = await siteAt(cleanup, `127.0.0.1:${(await startServer(cleanup, opti
 const newClient = () => cleanup.use(createClient({ endpoints: [site.endpoint], timeoutMs: PATIENCE_MS }));
 const [script, colleague, service] = [newClient(), newClient(), newClient()];
 
-const printed = (output: string) => splitWords(/`zkl (undo [^`]+)`/.exec(output)![1]!).words.map(({ text }) => text);
+const printed = (output: string) =>
+  splitWords(/`(?:zkl )?(undo [^`]+)`/.exec(output)![1]!).words.map(({ text }) => text);
 const containing = (text: string): unknown => expect.stringContaining(text);
 const KEYS = { a: 'old', b: 'old', c: 'old', status: '0' };
 
@@ -89,11 +90,26 @@ test('that command also finishes an `undo` that has stopped after its writes', a
   expect(await site.dump(root)).toEqual({ ...before, status: 'alive' });
 });
 
-test('no command is printed if the client that has made the mistake keeps writing', async () => {
-  const { root, at } = await mistake();
+test('the client that has made the mistake must be stopped if it keeps writing', async () => {
+  const { root, at, expectReverted } = await mistake();
   const beforeCommit = () => script.set(`${root}/a`, 'wrong again');
   const { code, stderr } = await site.run(['undo', root, '--at', at], { beforeCommit });
   expect([code, stderr]).toEqual([1, containing('Stop the client')]);
+  expect((await site.run(printed(stderr))).code).toBe(0);
+  await expectReverted();
+});
+
+test('the command for that client goes back to before its mistake, not its last heartbeat', async () => {
+  const root = await site.tree(KEYS);
+  const before = await site.dump(root);
+  let count = 0;
+  const beat = () => script.set(`${root}/status`, String(++count));
+  await script.set(`${root}/a`, 'wrong');
+  await Promise.all(Array.from({ length: 5 }, beat));
+  const { code, stderr } = await site.run(['undo', root], { ask: async () => (await beat(), 'y') });
+  expect([code, stderr]).toEqual([1, containing('Stop the client')]);
+  expect((await site.run(printed(stderr))).code).toBe(0);
+  expect(await site.dump(root)).toEqual(before);
 });
 
 test('a znode that another client has written since stays, and is named with exit code 4', async () => {

@@ -101,7 +101,12 @@ function keepLatest(policy: KeepLatest, versions: Versions, circumstances: Circu
     const { type, before, after } = change;
     // Such as the write of an earlier `undo`.
     if (type !== 'deleted' && isSameValue(after, kept)) continue;
-    let attribution = attributionOf(policy, change, { kept, isEarlier, isNamed, attributionOf: circumstances.attributionOf });
+    let attribution = attributionOf(policy, change, {
+      kept,
+      isEarlier,
+      isNamed,
+      attributionOf: circumstances.attributionOf,
+    });
     if (attribution === 'unknown' && type === 'deleted' && isNamed) attribution = 'other';
     if (attribution === 'other' && kept !== undefined) {
       if (type !== 'deleted') continue;

@@ -19,7 +19,6 @@ import {
   topOf,
   type Write,
 } from './operations.js';
-import type { Reactions } from './reactions.js';
 import type { Timeline } from './timeline.js';
 
 export interface Doubts {
@@ -38,6 +37,9 @@ interface Doubt {
   readonly isIncomplete?: boolean;
 }
 
+/** As many as a note gives examples of znodes. */
+const NAMED_MAX = 3;
+
 /** @param given - What the user has asked for. Undefined if zkl has chosen `at`. */
 export function doubtsAbout(
   listing: ChangeListing | undefined,
@@ -49,7 +51,7 @@ export function doubtsAbout(
   const discarded = listing && origin === 'backup' ? discardedWrite(listing, at) : undefined;
   if (discarded !== undefined) return { notes: [discarded], isIncomplete: true };
   if (listing === undefined || at < listing.rememberedAfter) return { notes: [], isIncomplete: false };
-  const { operations, activities, reactions } = timeline;
+  const { operations, reactions } = timeline;
   const later = operations.filter((each) => lastOf(each).zxid > at);
   const isSplit = ({ zxid, parts }: Operation): boolean => parts.length > 1 && zxid <= at;
   const [first] = later.filter((each) => !isSplit(each)).sort(byZxid);
@@ -72,7 +74,7 @@ export function doubtsAbout(
     ...later.filter(isSplit).map((each) => withoutOthers(each, at, ifDefault(each.parts.at(-1)!, restOfLoop(each)))),
     first && ifDefault(first.zxid, before),
     given === undefined ? joined(operations, at) : undefined,
-    given === undefined && before === undefined ? partOfActivity(activities, reactions, at) : undefined,
+    ...(first && given === undefined && before === undefined ? aroundDefault(timeline, at) : []),
     first && cut(first, at),
   ].filter((doubt) => doubt !== undefined);
   // A backup lacks no value.
@@ -109,22 +111,64 @@ function namedItself({ operations, activities }: Timeline, at: bigint, given: Un
 
 function reaction(cause: readonly Write[]): Doubt {
   return {
-    note: `This takes back what a client has written again after a deletion, and the deletion stays: ${describeWrites(cause)} at ${timeOf(cause[0]!)}. ${optionBefore(cause[0]!)} goes back to before the deletion.`,
+    note: `This takes back what a client has written again after a deletion, and the deletion stays: ${describeAt(cause)}. ${optionBefore(cause[0]!)} goes back to before the deletion.`,
     isIncomplete: true,
   };
 }
 
 /** The last write may be a heartbeat after the mistake, or the end of a script that went wrong. */
-function partOfActivity(activities: readonly Activity[], reactions: Reactions, at: bigint): Doubt | undefined {
-  const found = activities.find(({ writes }) => writes[0]!.zxid <= at && writes.some(({ zxid }) => zxid === at + 1n));
-  if (found === undefined || found.kind === 'operation') return undefined;
-  const what = `This is only the last of ${describeWrites(found.writes)} since ${timeOf(found.writes[0]!)}`;
-  if (found.kind === 'series') return { note: `${what}. ${optionBefore(found.writes[0]!)} takes back all of them.` };
+function aroundDefault(timeline: Timeline, at: bigint): (Doubt | undefined)[] {
+  const { activities, reactions } = timeline;
+  const found = activities.find(({ writes }) => writes.some(({ zxid }) => zxid === at + 1n));
+  if (found === undefined) return [];
+  const { kind, writes } = found;
+  const what = `This is only the last of ${describeWrites(writes)} since ${timeOf(writes[0]!)}`;
+  if (kind === 'operation' || writes[0]!.zxid > at) return [otherClientsBefore(timeline, writes)];
+  if (kind === 'series')
+    return [
+      { note: `${what}. ${optionBefore(writes[0]!)} takes back all of them.` },
+      otherClientsBefore(timeline, writes),
+    ];
   const other = reactions.lastChange(activities);
-  if (other === undefined) return { note: `${what}.` };
+  if (other === undefined) return [{ note: `${what}.` }];
+  // --by would leave each znode that the heartbeat has written since.
+  const beating = new Set(changesOf(writes.slice(-1)).map(({ path }) => path));
+  const isOverwritten = changesOf(other).every(({ path }) => beating.has(path));
+  const options = isOverwritten ? optionBefore(other[0]!) : optionsFor(other).join(' ');
+  const note = `${what}, which may be a heartbeat or a counter. The last other change stays: ${describeAt(other)}. If that is the mistake, pass ${options}.`;
+  return [{ note }, otherClientsBefore(timeline, other)];
+}
+
+/**
+ * A service's first write after a mistake looks the same as a mistake after a good write. So this
+ * names what other clients did shortly before its author began to write, or since, and offers no
+ * `--at`. A large write is no service's, and a deletion supersedes the changes of its znodes.
+ */
+function otherClientsBefore({ activities, reactions }: Timeline, writes: readonly Write[]): Doubt | undefined {
+  if (writes.some(isLarge)) return undefined;
+  const authors = new Set(writes.map(({ author }) => author));
+  const isOwn = ([write]: readonly Write[]): boolean => authors.has(write!.author);
+  const sinceMs = (activities.find((each) => isOwn(each.writes))?.writes ?? writes)[0]!.timeMs - SLOW_PAUSE_MS_MAX;
+  const deleted = new Set(
+    changesOf(writes)
+      .filter(isLoss)
+      .map(({ path }) => path),
+  );
+  const stays = (path: string): boolean => path === '' || (!deleted.has(path) && stays(parentOf(path)));
+  const others = reactions
+    .candidates(activities)
+    .filter((each) => !isOwn(each) && each[0]!.zxid < writes[0]!.zxid && each.at(-1)!.timeMs >= sinceMs)
+    .filter((each) => changesOf(each).some(({ path }) => stays(path)));
+  if (others.length === 0) return undefined;
+  const named = others.slice(-NAMED_MAX).reverse().map(describeAt);
+  const more = others.length > NAMED_MAX ? `; and ${others.length - NAMED_MAX} more` : '';
   return {
-    note: `${what}, which may be a heartbeat or a counter. The last other change stays: ${describeWrites(other)} at ${timeOf(other[0]!)}. If that is the mistake, pass ${optionsFor(other).join(' ')}.`,
+    note: `Earlier changes of other clients stay: ${named.join('; ')}${more}. If one is the mistake, take its --at and its client for --by from the list in \`history <path> -R\`.`,
   };
+}
+
+function describeAt(writes: readonly Write[]): string {
+  return `${describeWrites(writes)} at ${timeOf(writes[0]!)}`;
 }
 
 /** Drops a mere note about a loop if that was another client's, such as a cleanup job. */

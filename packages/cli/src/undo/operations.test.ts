@@ -599,6 +599,62 @@ describe('the list', () => {
   });
 });
 
+describe('a write that may only have followed the mistake', () => {
+  const notesAfter = (stage: (log: Log) => unknown): string => {
+    const log = new Log().as(9n);
+    log.each(['+/app', '+/app/a', '+/app/status']);
+    stage(log.as(1n));
+    const { notes, isIncomplete } = log.undo();
+    expect(isIncomplete).toBe(false);
+    return (
+      /Earlier changes of other clients stay: (.*)\. If/.exec(notes.replaceAll(/ at [\d-]+T[\d:.]+Z/g, ''))?.[1] ?? ''
+    );
+  };
+  const SCENES: Record<string, [(log: Log) => unknown, string]> = {
+    'one heartbeat': [(log) => log.each(['=/app/a'], 60_000) && log.as(2n).write('=/app/status'), '1 set (/app/a)'],
+    'a deletion by a service': [(log) => log.write('=/app/a') && log.as(2n).write('-/app/status'), '1 set (/app/a)'],
+    'a series': [(log) => log.write('=/app/a') && log.as(2n).each(many(5, '=/app/s')), '1 set (/app/a)'],
+    'the second of two slow heartbeats': [
+      (log) =>
+        log.as(2n).write('=/app/status') && log.as(1n).each(['=/app/a'], 300_000) && log.as(2n).write('=/app/status'),
+      '1 set (/app/a)',
+    ],
+    "a colleague's change, and heartbeats": [
+      (log) =>
+        log.write('=/app/a') && log.as(2n).write('=/app/b') && log.as(3n).each(Array<string>(5).fill('=/app/status')),
+      '1 set (/app/a)',
+    ],
+    'several changes': [
+      (log) => log.commands(many(5, '=/app/a'), 3_000),
+      '1 set (/app/a3); 1 set (/app/a2); 1 set (/app/a1); and 1 more',
+    ],
+    'the creation of the subtree': [(log) => log.write('=/app/a'), ''],
+    'a change long before': [(log) => log.each(['=/app/a'], 60_001) && log.as(2n).write('=/app/status'), ''],
+    'its own change': [(log) => log.each(['=/app/a', '=/app/status']), ''],
+    'a large write': [(log) => log.write('=/app/a') && log.as(2n).write(...many(300, '=/app/b')), ''],
+    'a change of what it deletes': [(log) => log.write('=/app/a/x') && log.as(2n).write('-/app/a/x', '-/app/a'), ''],
+    'no authors': [(log) => log.as(0n).each(['=/app/a', '=/app/status']), ''],
+  };
+  it.each(Object.keys(SCENES))('names what other clients did before: %s', (name) => {
+    const [stage, named] = SCENES[name]!;
+    expect(notesAfter(stage)).toBe(named);
+  });
+
+  it.each([1, 5])('names a creation in an old subtree, behind %i heartbeats', (beats) => {
+    const log = new Log();
+    log.as(1n).write('+/app/maintenance');
+    log.as(2n).each(Array<string>(beats).fill('=/app/status'));
+    expect(log.undo().notes).toContain('1 created (/app/maintenance)');
+  });
+
+  it('offers no --by that would restore nothing', () => {
+    const log = new Log();
+    const at = log.as(1n).write('-/app/a');
+    log.as(2n).each(['+/app/a', ...Array<string>(5).fill('=/app/a')]);
+    expect(log.undo().notes).toContain(`pass --at 0x${at.toString(16)}.`);
+  });
+});
+
 describe('after the deletion of a subtree', () => {
   function deleted(author = 1n): Log {
     const log = new Log().as(author);

@@ -69,10 +69,12 @@ export async function revertHint(
   const others = activities.filter((each) => !isHeartbeat(each));
   // The default may itself have been a heartbeat.
   const mistake = firstChange(others, at) ?? (isDefault ? reactions.lastChange(others) : undefined);
-  if (mistake === undefined || mistake.some(({ author }) => author === 0n || authors.has(author))) return undefined;
+  if (mistake === undefined || authorsOf(mistake).length === 0) return undefined;
   // A backup file has only the state at its own zxid.
   const before = mistake[0]!.zxid > at ? at : mistake[0]!.zxid - 1n;
   const line = undoLine(context, root, before, '--by', authorsOf(mistake).join(), ...kept);
+  if (mistake.some(({ author }) => authors.has(author)))
+    return `Stop the client that writes there, which is also behind ${describeWrites(mistake)}. To take that back, with all its later writes, run ${line}.`;
   return `Other clients keep writing there. To take back only the client behind ${describeWrites(mistake)}, run ${line}.`;
 }
 

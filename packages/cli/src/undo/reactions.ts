@@ -1,6 +1,6 @@
 /** Tells a mistake from what running services have written after it. */
 import type { PastChange } from '@zkl/client-sdk/internal';
-import { parentOf } from '../transfer/entry.js';
+import { isBelow, parentOf } from '../transfer/entry.js';
 import type { Activity } from './activities.js';
 import { SLOW_PAUSE_MS_MAX } from './loops.js';
 import { changesOf, isLoss, type Operation, operationAt, type Write } from './operations.js';
@@ -18,9 +18,13 @@ export class Reactions {
   readonly #recreations = new Map<string, Recreation>();
   /** By path, the deletions that nothing has followed. */
   readonly #missing = new Map<string, PastChange>();
+  /** The changes begin with the creation of all that they concern. */
+  readonly #isFromStart: boolean;
 
   constructor(changes: readonly PastChange[], operations: readonly Operation[]) {
     this.#operations = operations;
+    const top = changes[0]?.type === 'created' ? changes[0].path : undefined;
+    this.#isFromStart = top !== undefined && changes.every(({ path }) => path === top || isBelow(path, top));
     for (const change of changes) {
       const { type, path, timeMs } = change;
       if (type === 'set') continue;
@@ -63,16 +67,19 @@ export class Reactions {
     return isOnlyRecreation || this.hasMissing(cause) ? cause : undefined;
   }
 
-  /**
-   * The last writes that neither repeat themselves nor react to a deletion. Undefined if they have
-   * only created znodes before all other activity, which is how every subtree begins.
-   */
+  /** The writes that may be a mistake: no heartbeat, nor the creations that begin a subtree. */
+  candidates(activities: readonly Activity[]): (readonly Write[])[] {
+    let isSetup = this.#isFromStart;
+    return activities.flatMap(({ kind, writes }) => {
+      isSetup &&= changesOf(writes).every(({ type }) => type === 'created');
+      return isSetup || kind === 'repeated' ? [] : [writes];
+    });
+  }
+
+  /** The last of those or, if it only reacts to a deletion, that deletion. */
   lastChange(activities: readonly Activity[]): readonly Write[] | undefined {
-    const last = activities.findLast(({ kind }) => kind !== 'repeated');
-    if (last === undefined) return undefined;
-    const creates = ({ writes }: Activity): boolean => changesOf(writes).every(({ type }) => type === 'created');
-    if (activities.slice(0, activities.indexOf(last) + 1).every(creates)) return undefined;
-    return this.causeOf(last.writes) ?? last.writes;
+    const last = this.candidates(activities).at(-1);
+    return last && (this.causeOf(last) ?? last);
   }
 
   #nearest(path: string): Recreation | undefined {

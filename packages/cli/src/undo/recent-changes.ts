@@ -36,10 +36,12 @@ export class RecentChanges {
     const { root, zxid } = present;
     const call = callOptions(context);
     const withLog = (listing: ChangeListing): ChangeListing => log?.before(listing) ?? listing;
-    const listing = await listChanges(client, root, zxid, (each) => isEnough(withLog(each)), call).catch((error: unknown) => {
-      if (!isZklError(error, 'UNIMPLEMENTED')) throw error;
-      return undefined;
-    });
+    const listing = await listChanges(client, root, zxid, (each) => isEnough(withLog(each)), call).catch(
+      (error: unknown) => {
+        if (!isZklError(error, 'UNIMPLEMENTED')) throw error;
+        return undefined;
+      },
+    );
     const recent = new RecentChanges(present, listing && withLog(listing));
     if (!isJobChild(nameOf(root)) || parentOf(root) === '') return recent;
     // The root may belong to a job whose record is outside the subtree.

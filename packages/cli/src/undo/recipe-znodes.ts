@@ -93,6 +93,7 @@ function overlaid(overlay: KeepLatest | undefined, base: Policy): Policy {
   return {
     ...base,
     value: overlay.value,
-    attributionOf: (change, context) => overlay.attributionOf?.(change, context) ?? base.attributionOf?.(change, context),
+    attributionOf: (change, context) =>
+      overlay.attributionOf?.(change, context) ?? base.attributionOf?.(change, context),
   };
 }

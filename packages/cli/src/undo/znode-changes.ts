@@ -101,7 +101,8 @@ export class ZnodeChanges {
   /** Whether a small write has only changes that `undo` leaves, such as taking or moving items. */
   #isBatchOfConsumer(write: Change['write']): boolean {
     if (write.length < 2 || write.length > BATCH_CHANGES_MAX) return false;
-    const stays = (each: ZnodeChange): boolean => each.extent !== 'parent' && this.#listedAttributionOf(each) !== 'other';
+    const stays = (each: ZnodeChange): boolean =>
+      each.extent !== 'parent' && this.#listedAttributionOf(each) !== 'other';
     const isBatch = this.#isBatch.get(write) ?? write.every(stays);
     this.#isBatch.set(write, isBatch);
     return isBatch;
@@ -112,7 +113,9 @@ export class ZnodeChanges {
     if (type !== 'set' || path === this.#root) return false;
     const policy = this.recipes.policyOf(path);
     return (
-      policy.kind === 'latest' && !!policy.isOverlay && this.#listedAttributionOf(this.#find(path, zxid, type)) === 'recipe'
+      policy.kind === 'latest' &&
+      !!policy.isOverlay &&
+      this.#listedAttributionOf(this.#find(path, zxid, type)) === 'recipe'
     );
   }
 
