@@ -112,10 +112,8 @@ export class Caller {
   end(error: ZklError | undefined, isClosed: boolean): void {
     this.#isClosed = isClosed;
     this.handover.end();
-    for (const pipeline of [this.pipeline, this.#watchPipeline]) {
-      if (error === undefined) pipeline?.end();
-      else pipeline?.end((operation) => endedError(operation, error));
-    }
+    for (const pipeline of [this.pipeline, this.#watchPipeline])
+      pipeline?.end(error && ((operation) => endedError(operation, error)));
   }
 
   /** Finishes the loops over the watches, as closing does. Calls continue. */

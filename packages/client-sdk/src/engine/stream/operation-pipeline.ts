@@ -240,10 +240,9 @@ export class OperationPipeline implements StreamConnectionEvents {
     this.#holdForWatches();
   }
 
-  /** Sends a session heartbeat. Returns false if no stream is open. */
-  ping(number: number): boolean {
+  /** Sends a session heartbeat, if a stream is open. */
+  ping(number: number): void {
     this.#connection.ping(number);
-    return this.isOpen;
   }
 
   /**
@@ -531,7 +530,8 @@ export class OperationPipeline implements StreamConnectionEvents {
   }
 
   isWanted(): boolean {
-    return this.#final === undefined && this.#isNeeded();
+    if (this.hasEnded) return false;
+    return this.#callers.count > 0 || this.#watches.size > 0 || this.#options.session !== undefined;
   }
 
   silenceMs(): number {
@@ -582,10 +582,8 @@ export class OperationPipeline implements StreamConnectionEvents {
       // with this one.
       return this.#retryAfter(reply.code, refusal.failure);
     }
-    if (operation.isWrite && reply.code === 'CLIENT_FORGOTTEN') {
-      // The cluster would refuse every other write with this client id too.
-      return this.#renumber();
-    }
+    // The cluster would refuse every other write with this client id too.
+    if (operation.isWrite && reply.code === 'CLIENT_FORGOTTEN') return this.#renumber();
     this.#answered(operation, reply);
     if (!operation.isCallDone) this.#callers.reject(operation, this.#refusalError(operation, refusal.failure));
     if (isOfSession(reply.code) && this.#options.session?.onRefused(reply.code) === true) return;
@@ -714,9 +712,5 @@ export class OperationPipeline implements StreamConnectionEvents {
 
   #holdForWatches(): void {
     this.#hold.set(this.#watches.size > 0 && this.#options.isBackground !== true);
-  }
-
-  #isNeeded(): boolean {
-    return this.#callers.count > 0 || this.#watches.size > 0 || this.#options.session !== undefined;
   }
 }
