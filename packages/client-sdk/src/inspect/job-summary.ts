@@ -37,7 +37,8 @@ export function lastRunOf({ runs }: JobStatus): JobRun | undefined {
 export function describeRun(run: JobRun): string {
   const { reason, isManual, isRetry, interruptions } = run;
   const outcome = !run.isCancelled ? run.outcome : isOpen(run) ? 'cancelling' : 'cancelled';
-  const why = reason === undefined ? '' : `: ${SKIP_REASONS.get(reason) ?? reason}`;
+  // Only a time that another expression has overridden is skipped with an error, which says so.
+  const why = reason === undefined || run.error !== undefined ? '' : `: ${SKIP_REASONS.get(reason) ?? reason}`;
   const interrupted = interruptions ? `, interrupted ${interruptions === 1 ? 'once' : `${interruptions} times`}` : '';
   return `${outcome}${why}${isRetry ? ' (retry)' : isManual ? ' (manual)' : ''}${interrupted}`;
 }

@@ -5,6 +5,8 @@
 import { isSameExpression, type Disagreement, type Expression } from './job-record.js';
 import type { JobInstance } from './job-znodes.js';
 
+/** Covers a rolling deploy that changes the expression. */
+export const DISAGREEMENT_MS_MAX = 3_600_000;
 /** A shorter agreement is taken for the restart of an instance, and ends no disagreement. */
 const RESTART_MS_MAX = 600_000;
 

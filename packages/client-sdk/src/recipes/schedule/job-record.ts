@@ -8,6 +8,9 @@ const FORMAT = 1;
 /** The range of `Date`. */
 const DATE_MS_MAX = 8.64e15;
 
+/** How many outcomes a record keeps. */
+export const RUNS_MAX = 20;
+
 /** A smaller step back of the leader's clock is waited out, so that no time runs twice. */
 export const CLOCK_STEP_MS_MAX = 3_600_000;
 
@@ -58,7 +61,10 @@ export interface OpenRun extends RunRecord {
   readonly reopenedAt?: number | undefined;
 }
 
-/** Why times were skipped: a later one was due, `catchUpMs` had passed, or the job was paused. */
+/**
+ * Why times were skipped: a later one was due or another expression applied, `catchUpMs` had
+ * passed, or the job was paused.
+ */
 export type SkipReason = 'missed' | 'late' | 'paused';
 
 /** The outcome of one scheduled time, or of all skipped ones from `scheduledAt` to `until`. */

@@ -185,7 +185,8 @@ describe('the next step', () => {
   /** Plans a daily job, an hour after its time. */
   function next(fields: Partial<JobRecord>, more: Partial<Situation> = {}, catchUpMs = Infinity) {
     const record = { ...newRecord({ cron: '0 3 * * *', timeZone: 'UTC' }), plannedAt: dueMs, ...fields };
-    const situation = { instances: [], pauses: [], nowMs, localMs: nowMs, ...more } as Situation;
+    const stat = { mtime: dueMs };
+    const situation = { stat, instances: [], pauses: [], nowMs, localMs: nowMs, ...more } as Situation;
     return plan(record, situation, { attempts: 3, retryDelayMs: 1_000, catchUpMs });
   }
 

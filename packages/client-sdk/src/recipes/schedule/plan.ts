@@ -4,12 +4,12 @@
  */
 import { isPlanAhead, PUNCTUAL_MS, trackClockStep } from './clock-step.js';
 import { trackDisagreement } from './disagreement.js';
-import type { EndedRun, JobRecord, OpenRun, SkipReason } from './job-record.js';
+import { RUNS_MAX, type EndedRun, type JobRecord, type OpenRun, type SkipReason } from './job-record.js';
 import type { JobZnodes, Pause } from './job-znodes.js';
 import { offPeriodsOf } from './off-period.js';
+import { recoverTimes } from './overridden-times.js';
 import { timetableOf } from './timetable.js';
 
-const RUNS_MAX = 20;
 const ERROR_LENGTH_MAX = 500;
 export const ATTEMPTS_MAX = 1_000;
 export const RETRY_DELAY_MS_MAX = 3_600_000;
@@ -173,7 +173,7 @@ function withTimes(stored: JobRecord, situation: Situation): JobRecord {
     // After a rollback, this version may not know the stored syntax or zone.
     const isDue = (stored.nextAt ?? Infinity) <= nowMs;
     const kept = isDue ? { ...skipDue(stored, 'missed'), dueAt: stored.nextAt! } : stored;
-    record = planFrom({ ...kept, cron, timeZone }, nowMs);
+    record = planChange({ ...kept, cron, timeZone }, nowMs, situation);
   }
   if (isPlanAhead(record, situation)) {
     const { to } = record.clockStep!;
@@ -185,9 +185,15 @@ function withTimes(stored: JobRecord, situation: Situation): JobRecord {
     const { ctime } = instances[first]!.stat;
     // An instance that is older than the plan has become the newest by a rollback.
     const changedAt = Math.max(record.plannedAt!, ctime > record.plannedAt! ? Math.min(ctime, nowMs) : nowMs);
-    record = planFrom({ ...advance(record, changedAt, situation), cron, timeZone }, changedAt);
+    record = planChange({ ...advance(record, changedAt, situation), cron, timeZone }, changedAt, situation);
   }
   return pauses.length === 0 ? record : advance(record, nowMs, situation);
+}
+
+/** Plans a record whose expression has just been replaced. */
+function planChange(record: JobRecord, changedAt: number, situation: Situation): JobRecord {
+  const { runs, plannedAt } = recoverTimes(record, changedAt, situation);
+  return planFrom(advance(planFrom({ ...record, runs }, plannedAt), changedAt, situation), changedAt);
 }
 
 /**

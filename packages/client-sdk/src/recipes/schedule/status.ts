@@ -1,12 +1,10 @@
-import { expressionsOf, trackDisagreement, type JobExpression } from './disagreement.js';
+import { DISAGREEMENT_MS_MAX, expressionsOf, trackDisagreement, type JobExpression } from './disagreement.js';
 import { CLOCK_STEP_MS_MAX, parseRecord, timeText, type EndedRun, type JobRecord, type OpenRun } from './job-record.js';
 import type { JobZnodes } from './job-znodes.js';
 import { openFailure } from './retry.js';
 
 /** Covers the takeover from a killed instance, and the skew of the reader's clock. */
 const OVERDUE_MS = 60_000;
-/** Covers a rolling deploy that changes the expression. */
-const DISAGREEMENT_MS_MAX = 3_600_000;
 
 /** The work for one scheduled time, or a range of skipped times. */
 export interface JobRun {
@@ -29,7 +27,10 @@ export interface JobRun {
   readonly instance: string | undefined;
   readonly startedAt: Date | undefined;
   readonly durationMs: number | undefined;
-  /** Why the latest attempt that has ended did not succeed. This is the application's text. */
+  /**
+   * Why the latest attempt that has ended did not succeed, in the application's words. For
+   * skipped times, it says if another expression applied.
+   */
   readonly error: string | undefined;
   /** For skipped times: the last of them, and why they were skipped. */
   readonly until: Date | undefined;

@@ -1,0 +1,80 @@
+/**
+ * The newest instance decides a job's expression, also if it is a script or a deploy that fails. If
+ * an instance outlasts it, that instance's times in between are run or recorded. The record does
+ * not say which expression applied when, so they are derived from what every release stores.
+ */
+import { DISAGREEMENT_MS_MAX } from './disagreement.js';
+import {
+  CLOCK_STEP_MS_MAX,
+  isSameExpression,
+  RUNS_MAX,
+  type EndedRun,
+  type JobRecord,
+  type RunRecord,
+} from './job-record.js';
+import type { JobZnodes, Pause } from './job-znodes.js';
+import { timetableOf } from './timetable.js';
+
+/** A new `reason` would break programs that handle all of them, so the `error` has the cause. */
+const OVERRIDDEN = 'A newer instance had another expression or zone';
+
+/**
+ * Returns from when an expression is planned, and the outcomes with its earlier times as skipped.
+ * An expression that no instance had before `changedAt` is planned from then, and adds none.
+ *
+ * @param record - Has the new expression, but is still planned with the previous one.
+ */
+export function recoverTimes(
+  record: JobRecord,
+  changedAt: number,
+  { instances, stat }: Pick<JobZnodes, 'instances' | 'stat'>,
+): { readonly plannedAt: number; readonly runs: readonly EndedRun[] } {
+  const times = timetableOf(record);
+  const { ctime } = instances.find((each) => isSameExpression(each, record))!.stat;
+  const { since = Infinity } = record.disagreement ?? {};
+  const overriddenAt = Math.max(ctime, since);
+  const taken = takenPeriodsOf(record);
+  // A time of the other expression stands for these, so that a daily job does not run twice.
+  const wasReplaced = taken.some(({ until }) => until > overriddenAt && times.after(until - 1) !== until);
+  // After so long, the other expression was meant, and the instance that remains is outdated.
+  const wasBrief = changedAt - record.plannedAt! <= DISAGREEMENT_MS_MAX;
+  // Times up to the plan may have run. One before the last write may be in a pause that has left no
+  // trace, because the other expression had no time in it.
+  const runsAfter = Math.max(overriddenAt, record.plannedAt!, stat.mtime);
+  const plannedAt = wasBrief && !wasReplaced ? Math.min(runsAfter, changedAt) : changedAt;
+
+  let { runs } = record;
+  // If the clock has gone back, the other expression has applied before its instance's `ctime`.
+  let afterMs = Math.max(ctime, since - CLOCK_STEP_MS_MAX, startOfRuns(runs));
+  for (const { from, until } of [...taken, { from: Infinity, until: Infinity }]) {
+    const endMs = Math.min(from, plannedAt);
+    const firstMs = afterMs < endMs ? (times.after(afterMs) ?? Infinity) : Infinity;
+    if (firstMs <= endMs) runs = withSkipped(runs, firstMs, times.last(firstMs, endMs));
+    afterMs = Math.max(afterMs, until);
+  }
+  return { plannedAt, runs: runs.slice(-RUNS_MAX) };
+}
+
+/** The scheduled times that are due, open or have an outcome, earliest first. */
+function takenPeriodsOf({ runs, current, dueAt }: JobRecord): Pause[] {
+  const due = dueAt === undefined ? undefined : { scheduledAt: dueAt, attempts: 0 };
+  return [...runs, current, due]
+    .flatMap((run?: RunRecord & Pick<EndedRun, 'until'>) =>
+      run === undefined || run.isManual === true
+        ? []
+        : [{ from: run.scheduledAt - 1, until: run.until ?? run.scheduledAt }],
+    )
+    .sort((a, b) => a.from - b.from);
+}
+
+/** The outcomes of earlier times may have been dropped, and a new one would be dropped too. */
+function startOfRuns(runs: readonly EndedRun[]): number {
+  return runs.length < RUNS_MAX ? 0 : (runs.find(({ isRetry }) => isRetry !== true)?.scheduledAt ?? Infinity);
+}
+
+/** Inserts the outcome where it would be if it had been recorded at its time. */
+function withSkipped(runs: readonly EndedRun[], scheduledAt: number, until: number): EndedRun[] {
+  const at = runs.findLastIndex((run) => run.isRetry !== true && run.scheduledAt <= scheduledAt) + 1;
+  const skipped = { scheduledAt, until, attempts: 0, outcome: 'skipped', reason: 'missed', error: OVERRIDDEN } as const;
+  return [...runs.slice(0, at), skipped, ...runs.slice(at)];
+}
