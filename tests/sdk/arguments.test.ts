@@ -60,7 +60,7 @@ const OPTIONS = Symbol('options');
 
 /** Each row has an owner, its functions, and all their arguments. */
 const CALLS: [owner: string, names: string, ...args: unknown[]][] = [
-  ['sdk', 'createClient', OPTIONS],
+  ['sdk', 'createClient previewSchedule', OPTIONS],
   ['web', 'createClient', OPTIONS],
   ['telemetry', 'createClient', OPTIONS],
   ['client', 'session connect', OPTIONS],
@@ -169,7 +169,7 @@ const UNCHECKED: [owner: string, names: string][] = [
   ['testing.TestCluster', 'server leader restart isolate crash delay expireSession'],
   ['testing.TestServer', 'slowDisk failDisk'],
   // Not part of the type `Watch`.
-  ['watch', 'onHandedOut onStanding onBatch joinRun stepOf onSingle onAnswer onThrown onEnd'],
+  ['watch', 'onHandedOut onStanding onBatch stepOf onSingle onAnswer onThrown onEnd'],
 ];
 
 type AnyFunction = (...args: unknown[]) => unknown;

@@ -23,7 +23,7 @@ testSettling(ofBackup(CALLS), ofBackup(COMMANDS));
 /** The functions that need no row, by owner. */
 const WITHOUT_ROW: readonly (readonly [owner: string, names: string])[] = [
   // These send nothing that a caller could wait for.
-  ['sdk', 'createClient jsonCodec checkJobDefinition'],
+  ['sdk', 'createClient jsonCodec checkJobDefinition previewSchedule'],
   ['client', 'node transaction states onState onHistory'],
   ['transaction', 'when otherwise check checkAbsent create set delete deleteRecursive advanceSequence get exists'],
   ['TokenGuard', 'admit'],
@@ -40,7 +40,7 @@ const WITHOUT_ROW: readonly (readonly [owner: string, names: string])[] = [
 const COMMANDS_WITHOUT_ROW = [
   // These reach no server.
   ...['pwd', 'jobs', 'stop', 'help', 'version', 'completion', 'exit', 'quit', 'auth token', 'kubernetes secrets'],
-  ...['cert ca', 'cert server', 'cert client', 'cert cluster', 'cert show'],
+  ...['cert ca', 'cert server', 'cert client', 'cert cluster', 'cert show', 'schedules preview'],
   // The shell's name for `cluster kill`.
   'kill',
   // It takes its addresses from its pod. The tests of the pods run it.

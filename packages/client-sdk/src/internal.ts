@@ -34,6 +34,8 @@ export type { Attribution, ChangeContext, KeepLatest, Policy, Value, ZnodeChange
 export { isBareContainer } from './recipes/leader-election/layout.js';
 export { listChanges, type ChangeListing, type PastChange } from './inspect/list-changes.js';
 export { listJobs } from './inspect/list-jobs.js';
+export { localTimeText } from './recipes/schedule/ambiguity.js';
+export { PREVIEW_COUNT_MAX } from './recipes/schedule/preview.js';
 export { settingsOf } from './recipes/schedule/settings.js';
 export { statusOf } from './recipes/schedule/status.js';
 export { conflictNote } from './inspect/conflict-note.js';

@@ -134,6 +134,7 @@ export { runOnce, type RunOnceOptions, type RunOnceResult } from './recipes/run-
 export { schedule, type ScheduledJob, type ScheduledRun, type ScheduleOptions } from './recipes/schedule.js';
 export type { JobDefinition, NamedRun, ScheduleEachOptions } from './recipes/schedule/job-list.js';
 export { checkJobDefinition, scheduleEach, type ScheduledJobs } from './recipes/schedule/schedule-each.js';
+export { previewSchedule, type PreviewOptions, type SchedulePreview } from './recipes/schedule/preview.js';
 export { Schedules, type CancelOptions, type RetryOptions } from './recipes/schedule/schedules.js';
 export type { JobExpression } from './recipes/schedule/disagreement.js';
 export type { JobProblem, JobRun, JobStatus } from './recipes/schedule/status.js';

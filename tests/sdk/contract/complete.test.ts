@@ -6,7 +6,8 @@ import { WORK_TABLE } from './work-table.js';
 /** Any other package that uses the client is an adapter. */
 const NOT_ADAPTERS = ['cli', 'client-sdk', 'console', 'lab', 'server', 'simulator', 'testing'];
 /** These neither call zkl by themselves nor run a function. */
-const NOT_RECIPES = /^(\w+Error|InjectClient|ZklModule|TokenGuard|checkJobDefinition|Lock of redlock.*)$/;
+const NOT_RECIPES =
+  /^(\w+Error|InjectClient|ZklModule|TokenGuard|checkJobDefinition|previewSchedule|Lock of redlock.*)$/;
 
 const at = (path: string): URL => new URL(`../../../packages/${path}`, import.meta.url);
 const read = (path: string): string => readFileSync(at(path), 'utf8');

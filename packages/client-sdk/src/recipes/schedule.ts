@@ -8,6 +8,7 @@ import { settingsOf, type ScheduledRun, type ScheduleOptions } from './schedule/
 
 export type { JobExpression } from './schedule/disagreement.js';
 export type { JobDefinition, NamedRun, ScheduleEachOptions } from './schedule/job-list.js';
+export { previewSchedule, type PreviewOptions, type SchedulePreview } from './schedule/preview.js';
 export { checkJobDefinition, scheduleEach, type ScheduledJobs } from './schedule/schedule-each.js';
 export { Schedules, type CancelOptions, type RetryOptions } from './schedule/schedules.js';
 export type { ScheduledRun, ScheduleOptions } from './schedule/settings.js';

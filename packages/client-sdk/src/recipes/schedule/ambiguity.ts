@@ -36,8 +36,14 @@ export function rejectShiftedFields(cron: string): void {
 
 /** Says how a valid expression is read, and how to spell it. Undefined if it is unambiguous. */
 export function describeAmbiguity(expression: Expression, nowMs: number): string | undefined {
+  const sentences = ambiguitiesOf(expression);
+  return sentences.length === 0 ? undefined : [...sentences, describeTimes(expression, nowMs)].join('. ');
+}
+
+/** What is ambiguous about a valid expression, and about its zone. */
+export function ambiguitiesOf(expression: Expression): string[] {
   const fields = splitCron(withExplicitRanges(expression.cron));
-  const sentences = [
+  return [
     fields &&
       (describeWeekdayNumbers(fields) ??
         describeWeekdayRange(fields, expression.cron) ??
@@ -45,7 +51,6 @@ export function describeAmbiguity(expression: Expression, nowMs: number): string
         describeQuestionMark(fields)),
     describeZone(expression.timeZone),
   ].filter((sentence) => sentence !== undefined);
-  return sentences.length === 0 ? undefined : [...sentences, describeTimes(expression, nowMs)].join('. ');
 }
 
 /** Quartz needs the seconds and a `?`, and rejects the weekday 0. */
@@ -103,19 +108,20 @@ function describeZone(timeZone: string): string | undefined {
 }
 
 function describeTimes(expression: Expression, nowMs: number): string {
-  const timetable = timetableOf(expression);
-  const { timeZone } = expression;
+  const times = timetableOf(expression).next(nowMs, 3);
+  const texts = times.map((ms) => localTimeText(ms, expression.timeZone));
+  return times.length === 0 ? 'It has no further times' : `Its next times are ${texts.join(', ')}`;
+}
+
+/** What the clocks of a zone show, such as `Sun 2027-03-28 03:00:00 GMT+2`. */
+export function localTimeText(ms: number, timeZone: string): string {
   const { local, weekday } = formats.get(timeZone, () => ({
     local: new Intl.DateTimeFormat('sv-SE', { timeZone, dateStyle: 'short', timeStyle: 'medium' }),
     weekday: new Intl.DateTimeFormat('en', { timeZone, weekday: 'short', timeZoneName: 'shortOffset' }),
   }));
-  const times: string[] = [];
-  for (let ms = timetable.after(nowMs); ms !== null && times.length < 3; ms = timetable.after(ms)) {
-    const parts = weekday.formatToParts(ms);
-    const [day, offset] = ['weekday', 'timeZoneName'].map((name) => parts.find(({ type }) => type === name)?.value);
-    times.push(`${day} ${local.format(ms)} ${offset}`);
-  }
-  return times.length === 0 ? 'It has no further times' : `Its next times are ${times.join(', ')}`;
+  const parts = weekday.formatToParts(ms);
+  const [day, offset] = ['weekday', 'timeZoneName'].map((name) => parts.find(({ type }) => type === name)?.value);
+  return `${day} ${local.format(ms)} ${offset}`;
 }
 
 function weekdaysOf(field: string): string[] {

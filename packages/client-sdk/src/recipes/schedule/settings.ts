@@ -87,6 +87,14 @@ export const OPTIONS: readonly string[] = [
 ];
 const TIMEOUT_MS_MAX = 24 * 86_400_000;
 
+/** Returns the expression as it is stored. @throws {@link BadArgumentsError} */
+export function requireExpression({ cron, timeZone }: Expression): Expression {
+  if (typeof cron === 'string') rejectShiftedFields(cron);
+  // Throws if the expression or the zone is invalid.
+  timetableOf({ cron, timeZone });
+  return { cron: withExplicitRanges(cron), timeZone };
+}
+
 /** @throws {@link BadArgumentsError} */
 export function settingsOf(
   name: string,
@@ -104,9 +112,7 @@ export function settingsOf(
       "Pass its folder as path, such as '/schedules/billing'",
     );
   if (typeof fn !== 'function') throw badArguments(`Invalid job: ${show(fn)}`, 'Pass a function after the options');
-  if (typeof cron === 'string') rejectShiftedFields(cron);
-  // Throws if the expression or the zone is invalid.
-  timetableOf({ cron, timeZone });
+  const expression = requireExpression({ cron, timeZone });
   wholeNumber('sessionTimeoutMs', sessionTimeoutMs, 1, SESSION_TIMEOUT_MS_MAX, 0);
   const limit = (option: 'catchUpMs' | 'timeoutMs', least: number, most: number): number =>
     options[option] === Infinity ? Infinity : wholeNumber(option, options[option], least, most, Infinity);
@@ -114,8 +120,7 @@ export function settingsOf(
     name,
     path: jobPath(path, name),
     instance,
-    cron: withExplicitRanges(cron),
-    timeZone,
+    ...expression,
     catchUpMs: limit('catchUpMs', 1_000, Number.MAX_SAFE_INTEGER),
     attempts: wholeNumber('attempts', options.attempts, 1, ATTEMPTS_MAX, 3),
     retryDelayMs: wholeNumber('retryDelayMs', options.retryDelayMs, 0, RETRY_DELAY_MS_MAX, 5_000),

@@ -55,6 +55,17 @@ export class Timetable {
     return this.#answers.get(second) ?? null;
   }
 
+  /** The first `count` times after `ms`, or fewer if the years of the expression end. */
+  next(ms: number, count: number): number[] {
+    const times: number[] = [];
+    while (times.length < count) {
+      const nextMs = this.after(times.at(-1) ?? ms);
+      if (nextMs === null) break;
+      times.push(nextMs);
+    }
+    return times;
+  }
+
   /**
    * A search for each row of a long list would block the event loop. The zone matters only if the
    * years end as 1970 begins, or if clock changes could skip all times of an interval.

@@ -1,0 +1,55 @@
+import { localTimeText, PREVIEW_COUNT_MAX } from '@zkl/client-sdk/internal';
+import { previewSchedule } from '@zkl/client-sdk/recipes/schedule';
+import { type CommandSpec, defineCommand } from '../../framework/command.js';
+import { integerIn } from '../../framework/option-parsers.js';
+import { showName } from '../../output/bytes.js';
+import { EXIT_OK, UsageError } from '../../output/explain-error.js';
+import { showTime } from '../../output/job-tables.js';
+import { parseTime, showJobNamedLike } from './schedules-commands.js';
+
+const COMMAND = 'schedules preview';
+const COUNT = 5;
+const EXAMPLE = "Pass it in quotes, as in `schedules preview '0 3 * * *'`.";
+
+/** `schedules preview`: the next times of an expression, without a cluster. */
+export const previewCommand: CommandSpec = defineCommand({
+  name: COMMAND,
+  args: '[expression...]',
+  summary: 'show the next times of a cron expression, without a cluster',
+  teaches:
+    'Shows each time in UTC and on the clocks of the zone, as a job with this expression would run, also across ' +
+    'daylight saving time. It warns if other schedulers read the expression differently. Put the expression in ' +
+    'quotes. Without one, it shows the job that is named "preview".',
+  examples: ["schedules preview '0 3 * * *'", "schedules preview '30 2 * * *' --time-zone Europe/Berlin --count 10"],
+  options: [
+    { flags: '--time-zone <zone>', summary: 'the IANA time zone of the expression (default: UTC)' },
+    {
+      flags: '--count <n>',
+      summary: `how many times to show, up to ${PREVIEW_COUNT_MAX} (default: ${COUNT})`,
+      parse: integerIn('--count', 1, PREVIEW_COUNT_MAX),
+    },
+    { flags: '--after <time>', summary: 'show the times after this one, such as 2027-03-27T12:00:00Z (default: now)' },
+  ],
+  run: async (context, [cron, ...rest], options) => {
+    // The others are the options of `schedules`, which show a job.
+    const { timeZone: givenZone, count, after, ...others } = options;
+    if (cron === undefined && (givenZone ?? count ?? after) === undefined)
+      return showJobNamedLike(context, 'preview', others);
+    // Without quotes, a shell also replaces each * with the names of files.
+    if (cron === undefined || rest.length > 0) throw new UsageError(`\`${COMMAND}\` takes one expression`, EXAMPLE);
+    const [other] = Object.keys(others);
+    if (other !== undefined) throw new UsageError(`--${other} does not apply to an expression`, 'Remove it.');
+    const timeZone = givenZone ?? 'UTC';
+    const { times, warnings } = previewSchedule({ cron, timeZone, count: count ?? COUNT, after: parseTime(after) });
+    const { output } = context;
+    const fields = { command: COMMAND, cron, timeZone, times: times.map((time) => time.toISOString()), warnings };
+    output.answer(fields, () =>
+      [
+        ...times.map((time) => `${showTime(time)}  ${localTimeText(time.getTime(), timeZone)}`),
+        ...(times.length < (count ?? COUNT) ? ['It has no further times.'] : []),
+        ...warnings.map((warning) => output.style.warn(`Ambiguous: ${showName(warning)}.`)),
+      ].join('\n'),
+    );
+    return EXIT_OK;
+  },
+});

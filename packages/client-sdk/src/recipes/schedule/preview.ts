@@ -1,0 +1,61 @@
+import { checkSetupArguments } from '../../base/options/call-arguments.js';
+import { badArguments, onlyKnown, show, wholeNumber } from '../../base/options/validate.js';
+import { ambiguitiesOf } from './ambiguity.js';
+import { requireExpression, type ScheduleOptions } from './settings.js';
+import { timetableOf } from './timetable.js';
+
+/** The search blocks the event loop, which this keeps short. */
+export const PREVIEW_COUNT_MAX = 100;
+/** The start of the year 3000, in which croner's search for an expression without years ends. */
+const AFTER_MS_MAX = Date.UTC(3000, 0);
+
+/** Options of {@link previewSchedule}. */
+export interface PreviewOptions extends Pick<ScheduleOptions, 'cron' | 'timeZone'> {
+  /** How many times to return: 1 to 100. Default: 5. */
+  readonly count?: number | undefined;
+  /** Only later times are returned: 1970 to 2999. Default: now, on this machine's clock. */
+  readonly after?: Date | undefined;
+}
+
+/** The result of {@link previewSchedule}. */
+export interface SchedulePreview {
+  /** The `scheduledAt` of the next runs. There are fewer, or none, if the years of `cron` end. */
+  readonly times: readonly Date[];
+  /** What other schedulers read differently, and what to write instead. They quote the input. */
+  readonly warnings: readonly string[];
+}
+
+/**
+ * Returns the next times at which `schedule` would run a job, as for a form in which users enter a
+ * schedule. It needs no cluster, and also works in browsers.
+ *
+ * Not guaranteed: the same times as on a machine whose rules for the time zone are older or newer.
+ *
+ * @throws {@link BadArgumentsError} for an expression or a zone that `schedule` refuses, such as
+ *   one that matches no date, and for an invalid option.
+ *
+ * @example
+ * ```ts
+ * import { previewSchedule } from '@zkl/client-sdk';
+ *
+ * const { times, warnings } = previewSchedule({ cron: '30 2 * * *', timeZone: 'Europe/Berlin' });
+ * console.log(times, warnings);
+ * ```
+ */
+export function previewSchedule(options: PreviewOptions): SchedulePreview {
+  // An expression in place of the options gets the more helpful error below.
+  checkSetupArguments('previewSchedule(options)', typeof options === 'string' ? {} : options, arguments[1]);
+  if (typeof options !== 'object' || options === null)
+    throw badArguments(`Invalid options for a preview: ${show(options)}`, "Pass { cron: '0 3 * * *' }, for example");
+  onlyKnown('previewSchedule', options, ['cron', 'timeZone', 'count', 'after']);
+  const { cron, after = new Date() } = options;
+  // As in a job's definition, null is what a database has for a zone that was left out.
+  const timeZone = options.timeZone ?? 'UTC';
+  const timetable = timetableOf(requireExpression({ cron, timeZone }));
+  const count = wholeNumber('count', options.count, 1, PREVIEW_COUNT_MAX, 5);
+  const afterMs = Number(typeof after?.getTime === 'function' ? after.getTime() : NaN);
+  if (!(afterMs >= 0 && afterMs < AFTER_MS_MAX))
+    throw badArguments(`Invalid after: ${show(after)}`, 'Pass a Date in the years 1970 to 2999');
+  const times = timetable.next(afterMs, count).map((ms) => new Date(ms));
+  return { times, warnings: ambiguitiesOf({ cron, timeZone }) };
+}
