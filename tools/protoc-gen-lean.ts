@@ -11,6 +11,7 @@ import {
   type DescField,
   type DescMessage,
   type DescMethod,
+  type DescService,
 } from '@bufbuild/protobuf';
 import {
   CodeGeneratorRequestSchema,
@@ -26,6 +27,11 @@ const FILES = {
   'lean.ts': ['AuthService', 'ClusterService', 'HistoryService', 'SessionService'],
   'lean-inspect.ts': ['InspectService'],
   'lean-lock.ts': ['LockService'],
+};
+
+/** Single methods of other services that every client needs. Each is exported as `xMethod`. */
+const METHODS: Readonly<Record<string, readonly (readonly [service: string, method: string])[]>> = {
+  'lean.ts': [['InspectService', 'describeZnode']],
 };
 
 const { protoFile } = fromBinary(CodeGeneratorRequestSchema, await buffer(process.stdin));
@@ -58,8 +64,11 @@ function exported(name: string, getter: string, typeName: string): string {
   return `export const ${name} = /*@__PURE__*/ registry.${getter}("${typeName}") as typeof full.${name};`;
 }
 
-function outlineFile(serviceNames: readonly string[]): string {
-  const services = serviceNames.map((name) => registry.getService(`zkl.v1.${name}`)!);
+function outlineFile(serviceNames: readonly string[], methodNames: (typeof METHODS)[string] = []): string {
+  const serviceOf = (name: string): DescService => registry.getService(`zkl.v1.${name}`)!;
+  const whole = serviceNames.map(serviceOf);
+  const singles = methodNames.map(([service, method]) => serviceOf(service).method[method]!);
+  const services = [...whole, ...singles.map((method) => ({ name: method.parent.name, methods: [method] }))];
   const messages = new Set<DescMessage>(
     services.flatMap(({ methods }) => methods).flatMap(({ input, output }) => [input, output]),
   );
@@ -108,13 +117,18 @@ function outlineFile(serviceNames: readonly string[]): string {
       `export type ${name} = full.${name};`,
       exported(`${name}Schema`, 'getMessage', typeName),
     ]),
-    ...services.map(({ name, typeName }) => exported(name, 'getService', typeName)),
+    ...whole.map(({ name, typeName }) => exported(name, 'getService', typeName)),
+    // Bundlers keep a property access, and with it the registry, unless it is inside a pure call.
+    ...singles.map(
+      ({ localName, parent }) =>
+        `export const ${localName}Method = /*@__PURE__*/ (() => (registry.getService("${parent.typeName}") as typeof full.${parent.name}).method.${localName})();`,
+    ),
     '',
   ].join('\n');
 }
 
 const response = create(CodeGeneratorResponseSchema, {
   supportedFeatures: BigInt(CodeGeneratorResponse_Feature.PROTO3_OPTIONAL),
-  file: Object.entries(FILES).map(([name, services]) => ({ name, content: outlineFile(services) })),
+  file: Object.entries(FILES).map(([name, services]) => ({ name, content: outlineFile(services, METHODS[name]) })),
 });
 process.stdout.write(toBinary(CodeGeneratorResponseSchema, response));

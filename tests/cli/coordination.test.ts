@@ -74,6 +74,18 @@ describe('ephemeral, container and TTL znodes in the CLI', () => {
     expect(answers[4]).toMatchObject({ value: 'x' });
     expect(answers[5]).toMatchObject({ ok: false, error: { code: 'USAGE' } });
   });
+
+  test('`put --ttl` creates or renews a TTL znode, and `stat` shows its exact TTL', async () => {
+    const lines = ['put /beats/a x --ttl 90m', 'put /beats/a y --ttl 1.5h', 'stat /beats/a', 'stat /beats'];
+    const [created, renewed, stat, parentStat] = (await shell(lines)).json();
+    expect([created, renewed, stat]).toMatchObject([{ created: true }, { created: false }, { ttlMs: 5_400_000 }]);
+    expect(parentStat).not.toHaveProperty('ttlMs');
+    const refused = await one(['put', '/beats/a', 'z', '--ttl', '1m']);
+    expect([refused.code, refused.stderr]).toEqual([1, expect.stringContaining('has a TTL of 5400000 ms')]);
+    expect(refused.stderr).not.toContain('`set`');
+    const { stdout } = await shell(['stat /beats/a', 'create /beats/a/b', 'stat /beats/a'], []);
+    expect(stdout).toMatch(/ttl +90m +expires after \d{4}-[^]*ttl +90m +does not expire while it has children/);
+  });
 });
 
 describe('subtrees', () => {

@@ -208,6 +208,10 @@ describe.skipIf(!hasChromium)("the console's value page", () => {
     await expect.poll(() => client.exists('/app/job-0000000000')).toBeUndefined();
     expect((await client.history('/app/job-0000000000')).versions[1]!.text()).toBe('payload');
 
+    await client.put('/app/worker', 'alive', { ttlMs: 90_000 });
+    await goTo(page, '/app/worker');
+    await expectText(page.locator('.facts'), '1 min 30 s');
+
     await startChild('box');
     await page.getByRole('heading', { name: '/app/box' }).waitFor();
     await button(page, 'Review and save').click();

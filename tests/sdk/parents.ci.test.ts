@@ -24,6 +24,7 @@ const POLICY = JSON.stringify({
   grants: [
     { to: 'ops', path: '/', allow: ['admin'] },
     ...['/apps/a', '/absent/a'].map((path) => ({ to: 'app', path, allow: ['write'] })),
+    ...['/apps/beats', '/absent/beats'].map((path) => ({ to: 'app', path, allow: ['read', 'write'] })),
   ],
 });
 
@@ -112,6 +113,14 @@ describe.each([3, 2])('at feature level %i', (level) => {
       expect(partsOf(above).variant).toBe('grant');
     }
     expect([await ops.exists('/absent'), await ops.exists('/apps/b')]).toEqual([undefined, undefined]);
+  });
+
+  it('put with a TTL also needs read permission, and creates the same parents', async () => {
+    const [app, ttl] = [clientOf('app'), { ttlMs: 600_000 }];
+    expect(await app.put('/apps/beats/x/y', 'x', ttl)).toMatchObject({ created: true });
+    expect(await clientOf('app').put('/apps/beats/x/y', 'y', ttl)).toMatchObject({ created: false });
+    expect(await failure(app.put('/apps/a/beat', 'x', ttl))).toMatchObject({ code: 'NO_AUTH', outcome: 'rejected' });
+    expect(partsOf(await failure(app.put('/absent/beats/x', 'x', ttl))).variant).toBe('grant');
   });
 
   it('put and create with parents work over gRPC and JSON, and are audited under their own method names', async () => {

@@ -74,7 +74,11 @@ function znodeCalls(via: (use: (calls: zkl.Calls, scene: Scene) => Promise<unkno
     multiRead: via((calls, { path }) => calls.multiRead([{ get: path }])),
     create: via((calls, { path }) => calls.create(`${path}/new`)),
     set: via((calls, { path }) => calls.set(path, '2')),
-    put: via((calls, { path }) => calls.put(path, '2')),
+    put: via(async (calls, { path }) => {
+      await calls.put(path, '2');
+      await calls.create(`${path}-ttl`, '1', { ttlMs: 60_000 });
+      await calls.put(`${path}-ttl`, '2', { ttlMs: 60_000 });
+    }),
     setQuota: via((calls, { path }) => calls.setQuota(path, { countSoft: 10 })),
     delete: via((calls, { path }) => calls.delete(path)),
     deleteRecursive: via((calls, { path }) => calls.deleteRecursive(path)),

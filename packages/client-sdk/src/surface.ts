@@ -60,6 +60,7 @@ export type {
   ConnectOptions,
   CreateOptions,
   DataInput,
+  PutOptions,
   ReadCallOptions,
   StatusOptions,
 } from './base/api/call-options.js';

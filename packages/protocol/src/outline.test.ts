@@ -3,13 +3,16 @@ import {
   type DescField,
   type DescFile,
   type DescMessage,
+  type DescMethod,
   type DescService,
 } from '@bufbuild/protobuf';
 import { expect, it } from 'vitest';
 import * as leanInspect from './gen/lean-inspect.js';
 import * as leanLock from './gen/lean-lock.js';
-import * as lean from './gen/lean.js';
+import * as leanExports from './gen/lean.js';
 import * as full from './index.js';
+
+const { describeZnodeMethod, ...lean } = leanExports;
 
 /** All that the library knows of a field, with other types by their names. */
 function fieldFacts(field: DescField): unknown {
@@ -36,6 +39,11 @@ function facts(exported: object): unknown {
 
 it.each(Object.keys(lean) as (keyof typeof lean)[])('the lean %s says what the usual one says', (name) => {
   expect(facts(lean[name])).toEqual(facts(full[name]));
+});
+
+it('the lean describeZnode says what the usual one says', () => {
+  const methodsOf = (method: DescMethod) => facts({ kind: 'service', methods: [method] });
+  expect(methodsOf(describeZnodeMethod)).toEqual(methodsOf(full.InspectService.method.describeZnode));
 });
 
 it.each(Object.keys(leanInspect) as (keyof typeof leanInspect)[])(

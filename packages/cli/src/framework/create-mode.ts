@@ -4,6 +4,13 @@ import type { OptionSpec } from './command.js';
 import { duration } from './option-parsers.js';
 import type { OptionValues } from './option-values.js';
 
+/** Its value is in milliseconds. */
+export const ttlOption = {
+  flags: '--ttl <duration>',
+  summary: 'delete it when it has no children and has not been modified for this long',
+  parse: duration('--ttl', 2 ** 40 - 1),
+} as const satisfies OptionSpec;
+
 /** The options of `create` that select the kind of znode. */
 export const modeOptions = [
   {
@@ -12,11 +19,7 @@ export const modeOptions = [
   },
   { flags: '-s, --sequential', summary: 'append a unique ten-digit sequence number to the name' },
   { flags: '-c, --container', summary: 'delete it soon after its last child is deleted' },
-  {
-    flags: '--ttl <duration>',
-    summary: 'delete it when it has no children and has not been modified for this long',
-    parse: duration('--ttl', 2 ** 40 - 1),
-  },
+  ttlOption,
 ] as const satisfies readonly OptionSpec[];
 
 /** The parsed flags of `create`. `ttl` is in milliseconds. */

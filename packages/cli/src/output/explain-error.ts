@@ -215,7 +215,7 @@ const localHints: Readonly<Record<string, string>> = {
 function hintOf(error: ZklError, isLocal: boolean, command: string): string | undefined {
   const { variant } = partsOf(error);
   if (variant === 'removed') return 'Set --endpoints to the current members. `members` lists them.';
-  if (variant === 'depth') return undefined;
+  if (variant === 'depth' || variant === 'ttl') return undefined;
   if (variant === 'grant')
     return 'Run `whoami` to see your grants. Only a caller with a grant higher up can create their ancestors.';
   if (command.startsWith('schedules') && (error.code === 'NO_NODE' || error.code === 'NOT_EMPTY'))

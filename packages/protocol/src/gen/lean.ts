@@ -185,6 +185,15 @@ const registry = /*@__PURE__*/ describeOutline({
       operations: 12,
       stay: 8,
     },
+    DescribeZnodeRequest: {
+      path: 9,
+    },
+    DescribeZnodeResponse: {
+      header: "ResponseHeader",
+      container: 8,
+      ttlMs: 4,
+      changesSinceMs: 1,
+    },
     PathGrant: {
       path: 9,
       allow: [2,9,"repeated"],
@@ -386,6 +395,9 @@ const registry = /*@__PURE__*/ describeOutline({
       Attach: ["AttachRequest","AttachResponse",true,true],
       Exchange: ["ExchangeRequest","AttachResponse",false,true],
     },
+    InspectService: {
+      DescribeZnode: [],
+    },
   },
 });
 
@@ -451,6 +463,10 @@ export type AttachResponse = full.AttachResponse;
 export const AttachResponseSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.AttachResponse") as typeof full.AttachResponseSchema;
 export type ExchangeRequest = full.ExchangeRequest;
 export const ExchangeRequestSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.ExchangeRequest") as typeof full.ExchangeRequestSchema;
+export type DescribeZnodeRequest = full.DescribeZnodeRequest;
+export const DescribeZnodeRequestSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.DescribeZnodeRequest") as typeof full.DescribeZnodeRequestSchema;
+export type DescribeZnodeResponse = full.DescribeZnodeResponse;
+export const DescribeZnodeResponseSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.DescribeZnodeResponse") as typeof full.DescribeZnodeResponseSchema;
 export type PathGrant = full.PathGrant;
 export const PathGrantSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.PathGrant") as typeof full.PathGrantSchema;
 export type DigestPoint = full.DigestPoint;
@@ -503,3 +519,4 @@ export const AuthService = /*@__PURE__*/ registry.getService("zkl.v1.AuthService
 export const ClusterService = /*@__PURE__*/ registry.getService("zkl.v1.ClusterService") as typeof full.ClusterService;
 export const HistoryService = /*@__PURE__*/ registry.getService("zkl.v1.HistoryService") as typeof full.HistoryService;
 export const SessionService = /*@__PURE__*/ registry.getService("zkl.v1.SessionService") as typeof full.SessionService;
+export const describeZnodeMethod = /*@__PURE__*/ (() => (registry.getService("zkl.v1.InspectService") as typeof full.InspectService).method.describeZnode)();

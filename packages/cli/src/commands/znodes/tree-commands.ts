@@ -5,12 +5,13 @@ import { briefStat, fullStat, jsonStat } from '../../output/stat.js';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
 import type { OptionValues } from '../../framework/option-values.js';
 import { answer, callOptions, timed } from '../../framework/context.js';
-import { createMode, modeOptions } from '../../framework/create-mode.js';
+import { createMode, modeOptions, ttlOption } from '../../framework/create-mode.js';
 import { fromFile, readData } from './data-input.js';
 import * as parsers from '../../framework/option-parsers.js';
 import { keepUntilInterrupted, sessionTimeoutOption, useSession } from '../../framework/own-session.js';
 import { requirePastZxid } from '../../transfer/moment.js';
 import { attribution, readOptions, toReadOptions } from './register-commands.js';
+import { readTtl } from './read-ttl.js';
 import { showChanges } from './watch-commands.js';
 
 /** The options of conditional writes. */
@@ -83,7 +84,8 @@ export const treeCommands: readonly CommandSpec[] = [
     teaches:
       'czxid is the write that created the znode, mzxid the write that last changed its data, ' +
       'and pzxid the write that last created or deleted a child. version, cversion and aversion ' +
-      'count the changes to its data, children and access control list.',
+      'count the changes to its data, children and access control list. A TTL znode also has its TTL, ' +
+      'and the earliest time of its expiry.',
     examples: ['stat /app'],
     argTypes: ['znode'],
     options: readOptions,
@@ -95,8 +97,9 @@ export const treeCommands: readonly CommandSpec[] = [
       const call = () => client.listChildren(path, { ...read, pageSize: 1, ...callOptions(context) });
       const { result, elapsedMs } = await timed(call);
       const facts = { ...attribution(result), version: result.stat.version, consistency: read.consistency, elapsedMs };
-      const object = { command: 'stat', path, stat: jsonStat(result.stat) };
-      await answer(context, facts, object, () => fullStat(result.stat));
+      const ttl = await readTtl(client, path, result.stat, callOptions(context));
+      const object = { command: 'stat', path, stat: jsonStat(result.stat), ...ttl.fields };
+      await answer(context, facts, object, () => [...fullStat(result.stat), ...ttl.lines]);
     },
   }),
   defineCommand({
@@ -149,16 +152,19 @@ export const treeCommands: readonly CommandSpec[] = [
     summary: "set a znode's data, or create it with its missing parents",
     teaches:
       'It is one atomic write, which succeeds whether or not the znode exists. New znodes are ' +
-      'persistent. Use `create` to fail if the znode exists, and `set` to fail if it does not.',
-    examples: ['put /app/config "a=1"', 'put /app/config --from-file config.yaml'],
+      'persistent. Use `create` to fail if the znode exists, and `set` to fail if it does not. ' +
+      'With --ttl it creates a TTL znode, or renews one that has this TTL, as a heartbeat needs. ' +
+      'Any other znode then stays unchanged, and the command fails with NODE_EXISTS.',
+    examples: ['put /app/config "a=1"', 'put /app/config --from-file config.yaml', 'put /workers/a alive --ttl 30s'],
     argTypes: ['znode'],
     isWrite: true,
-    options: [fromFile],
+    options: [ttlOption, fromFile],
     run: async (context, [path = '', word], options) => {
       const data = await readData(context, path, word, options);
       if (data === undefined) throw missingData();
       const client = await context.connection.client();
-      const { result, elapsedMs } = await timed(() => client.put(path, data, callOptions(context)));
+      const call = { ttlMs: options.ttl, ...callOptions(context) };
+      const { result, elapsedMs } = await timed(() => client.put(path, data, call));
       const { created, stat } = result;
       const facts = { ...attribution(result), version: stat.version, elapsedMs };
       const object = { command: 'put', path, created, stat: jsonStat(stat) };

@@ -83,6 +83,17 @@ export interface CreateOptions extends CallOptions, CreateModeOptions {
   readonly parents?: boolean | undefined;
 }
 
+/** Options of {@link Calls.put}. */
+export interface PutOptions extends CallOptions {
+  /**
+   * Creates the znode with this time to live, or renews it if it has that TTL, in milliseconds: 1
+   * to 2^40 - 1. Any other znode stays unchanged, and the call rejects with `NODE_EXISTS`. It also
+   * needs `read` at the path. Later calls of the client or session are sent only after its reply.
+   * Default: a new znode is persistent, and an existing one is set whatever its kind.
+   */
+  readonly ttlMs?: number | undefined;
+}
+
 /** Options of {@link Calls.set} and {@link Calls.delete}. */
 export interface ConditionalWriteOptions extends CallOptions, VersionOptions {
   /**

@@ -38,7 +38,7 @@ export interface ZklErrorInit {
  * - `clearText`: the server was not asked, because the bearer token would be sent in clear text.
  * - `removed`: the server is no longer a member of the cluster.
  */
-export type ErrorVariant = 'default' | 'parent' | 'grant' | 'depth' | 'clearText' | 'removed';
+export type ErrorVariant = 'default' | 'parent' | 'grant' | 'depth' | 'clearText' | 'removed' | 'ttl';
 
 /** What an error was made from. */
 export interface ErrorParts extends ZklErrorInit {

@@ -4,6 +4,7 @@ import type {
   ConditionalWriteOptions,
   CreateOptions,
   DataInput,
+  PutOptions,
   ReadCallOptions,
 } from './call-options.js';
 import type { GetOptions, HistoryOptions, ZnodeHistory } from './history.js';
@@ -77,13 +78,14 @@ export interface ZnodeCalls {
   set(path: string, data: DataInput, options?: ConditionalWriteOptions): Promise<SetResult>;
   /**
    * Sets the data of a znode, or creates it as a persistent znode with its missing parents. It is
-   * one atomic write, and needs only `write` at `path`.
+   * one atomic write, and needs only `write` at `path`. With `ttlMs`, it creates or renews a TTL
+   * znode instead, as a heartbeat needs.
    *
    * @throws {@link ZklError} `NO_NODE` (an ancestor above the caller's grant does not exist),
    *   `NO_CHILDREN_FOR_EPHEMERALS`, `BAD_ARGUMENTS`, `VALUE_TOO_LARGE`, `UNIMPLEMENTED` from
-   *   servers of release 0.2, and the common errors.
+   *   servers of release 0.2, `NODE_EXISTS` with `ttlMs`, and the common errors.
    */
-  put(path: string, data: DataInput, options?: CallOptions): Promise<PutResult>;
+  put(path: string, data: DataInput, options?: PutOptions): Promise<PutResult>;
   /**
    * Deletes a znode that has no children. Resolves when the write is committed.
    *

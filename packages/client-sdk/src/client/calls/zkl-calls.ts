@@ -21,9 +21,11 @@ import type {
   ConditionalWriteOptions,
   CreateOptions,
   DataInput,
+  PutOptions,
   ReadCallOptions,
 } from '../../base/api/call-options.js';
 import { writeIfUnchanged } from './write-if-unchanged.js';
+import { putWithTtl } from './put-with-ttl.js';
 import { multiRead } from './multi-read.js';
 import type { MultiReadItem, MultiReadResult } from '../../base/api/multi-read.js';
 import type {
@@ -134,14 +136,16 @@ export abstract class ZklCalls implements Calls {
     });
   }
 
-  put(path: string, data: DataInput, options: CallOptions = {}, extra?: unknown): Promise<PutResult> {
+  put(path: string, data: DataInput, options: PutOptions = {}, extra?: unknown): Promise<PutResult> {
     return attempt(() => {
       checkArguments('put(path, data, options)', options, extra);
-      checkCallOptions('put', options, []);
+      checkCallOptions('put', options, ['ttlMs']);
+      const { ttlMs } = resolveCreateMode({ ttlMs: options.ttlMs });
       requirePath(path);
       if (data === undefined) reportUndefinedData(this.caller, path);
       const bytes = encodeData(data, this.caller.clusterAccess.options.messageBytesMax, path);
       const command = { kind: 'put', path: this.caller.rooted(path), data: bytes ?? null } as const;
+      if (ttlMs !== undefined) return putWithTtl(this.caller, command, path, ttlMs, options);
       return this.caller.write(command, path, bytes?.byteLength ?? 0, toPutResult, options);
     });
   }

@@ -1,7 +1,7 @@
 import { checkArguments, checkCallOptions, copyOptions } from '../../base/options/call-arguments.js';
 import type { ZnodeCalls } from '../../base/api/znode-calls.js';
 import type { ConditionalWriteOptions, ReadCallOptions } from '../../base/api/call-options.js';
-import type { CreateOptions } from '../../base/api/call-options.js';
+import type { CreateOptions, PutOptions } from '../../base/api/call-options.js';
 import type { CreateResult, PutResult, ReadResult, SetResult, Stat, WriteResult } from '../../base/api/results.js';
 import { makeError } from '../../base/api/zkl-error.js';
 import type { CallOptions } from '../../base/api/call-options.js';
@@ -109,8 +109,8 @@ export class TypedNode<T> {
     return this.#calls.set(this.path, edited, { ...options, ...call() });
   }
 
-  /** Replaces the value, or creates the znode with its missing parents. */
-  async put(value: T, options: CallOptions = {}): Promise<PutResult> {
+  /** Replaces the value, or creates the znode with its missing parents, also with a TTL. */
+  async put(value: T, options: PutOptions = {}): Promise<PutResult> {
     checkArguments('put(value, options)', options, arguments[2]);
     return compoundWrite(this.#calls, async () => this.#calls.put(this.path, await this.#encode(value), options));
   }

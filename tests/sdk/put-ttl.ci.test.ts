@@ -1,0 +1,212 @@
+// `put` with `ttlMs` against three servers, over each transport.
+import { createClient, jsonCodec, withLock, type Calls, type Client } from '@zkl/client-sdk';
+import { Inspector } from '@zkl/client-sdk/inspect';
+import { createClient as createWebClient } from '@zkl/client-sdk/web';
+import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import type { Caller } from '../../packages/client-sdk/src/engine/caller.js';
+import { Cleanup } from '../support/cleanup.js';
+import { startCluster, type Cluster } from '../support/cluster.js';
+import { PATIENCE_MS, until } from '../support/until.js';
+import { failure } from './support.js';
+
+const LONG = { ttlMs: 600_000 };
+
+const cleanup = new Cleanup();
+let cluster: Cluster;
+let other: Client;
+let count = 0;
+beforeAll(async () => {
+  cluster = await startCluster(cleanup, 3);
+  await cluster.untilUp();
+  other = clientOf();
+  await other.create('/jail');
+});
+afterAll(() => cleanup[Symbol.asyncDispose]());
+
+const clientOf = (options = {}): Client => cluster.client({ timeoutMs: PATIENCE_MS, ...options });
+const newPath = (): string => `/beat-${++count}`;
+const ttlOf = async (path: string): Promise<number | undefined> => {
+  await cluster.untilConverged();
+  return (await new Inspector(other).describeZnode(path)).ttlMs;
+};
+
+describe.each<[string, () => Calls | Promise<Calls>, string?]>([
+  ['a client', () => clientOf()],
+  ['a client without streams', () => clientOf({ stream: false })],
+  ['a session', () => clientOf().session()],
+  ['a chroot', () => clientOf({ chroot: '/jail' }), '/jail'],
+  ['a browser', () => cleanup.use(createWebClient({ endpoints: cluster.endpoints, timeoutMs: PATIENCE_MS }))],
+])('%s', (_, open, root = '') => {
+  let calls: Calls;
+  beforeAll(async () => void (calls = await open()));
+
+  it('creates the znode with its parents, renews it in one write, and creates it again', async () => {
+    const parent = newPath();
+    const path = `${parent}/a/b`;
+    const { created, zxid } = await calls.put(path, 'one', LONG);
+    expect([created, (await calls.exists(parent))?.czxid]).toEqual([true, zxid]);
+    expect([await ttlOf(root + path), await ttlOf(root + parent)]).toEqual([LONG.ttlMs, undefined]);
+    const renewed = await calls.node(path, jsonCodec()).put(2, LONG);
+    expect(renewed).toMatchObject({ created: false, zxid: zxid + 1n, stat: { czxid: zxid, version: 1 } });
+    expect((await calls.get(path)).text()).toBe('2');
+    await other.delete(root + path);
+    expect(await calls.put(path, null, LONG)).toMatchObject({ created: true, stat: { version: 0 } });
+    expect(await ttlOf(root + path)).toBe(LONG.ttlMs);
+  });
+
+  it.each([
+    [{}, 'is persistent'],
+    [{ mode: 'container' }, 'is a container'],
+    [{ mode: 'ephemeral' }, 'is ephemeral'],
+    [{ ttlMs: 600_001 }, 'has a TTL of 600001 ms'],
+  ] as const)('leaves a znode that has replaced its own unchanged: %j', async (options, what) => {
+    const path = newPath();
+    await calls.put(path, 'own', LONG);
+    await using session = await other.session();
+    await session.delete(root + path);
+    const { stat } = await session.create(root + path, 'theirs', options);
+    const [error, after] = await Promise.all([failure(calls.put(path, 'own', LONG)), calls.get(path)]);
+    expect(error).toMatchObject({ code: 'NODE_EXISTS', outcome: 'rejected', retryable: false, path });
+    expect(error.message).toContain(`The znode ${path} ${what}`);
+    expect([after.stat, after.text()]).toEqual([stat, 'theirs']);
+  });
+
+  it('keeps the order of calls that are not awaited, whichever steps each put takes', async () => {
+    const [theirs, missing, plain] = [newPath(), `${newPath()}/a`, newPath()];
+    await other.create(root + theirs, '', LONG);
+    const writes = [calls.put(plain, '1'), calls.put(theirs, '2', LONG)];
+    const read = calls.get(theirs);
+    writes.push(calls.put(missing, '3', LONG), calls.put(missing, '4', LONG), calls.put(plain, '5'));
+    const results = await Promise.all([...writes, calls.delete(theirs), calls.put(theirs, '6', LONG)]);
+    const zxids = results.map(({ zxid }) => zxid);
+    expect(zxids).toEqual(zxids.toSorted((a, b) => Number(a - b)));
+    expect([(await read).text(), (await calls.get(missing)).text()]).toEqual(['2', '4']);
+    expect(results.at(-1)).toMatchObject({ created: true });
+  });
+});
+
+it('a heartbeat that has lapsed expires again', async () => {
+  const path = newPath();
+  for (let round = 0; round < 2; round++) {
+    expect(await other.put(path, 'alive', { ttlMs: 50 })).toMatchObject({ created: true });
+    await until(async () => !(await other.exists(path)));
+  }
+});
+
+it('each put of several writers takes effect once, while the znode expires and is deleted', async () => {
+  const path = newPath();
+  const values: string[] = [];
+  const watch = other.watch(path, { data: true, from: (await other.get('/')).zxid });
+  void watch.forEach((event) => {
+    if (event.type !== 'deleted' && event.type !== 'reset') values.push(Buffer.from(event.data!).toString());
+  });
+  const written = await Promise.all(
+    cluster.ids.map(async (server) => {
+      const [client, own] = [clientOf({ server }), [] as string[]];
+      for (let beat = 0; beat < 20; beat++) {
+        own.push(`${server} ${beat}`);
+        await client.put(path, own.at(-1)!, { ttlMs: 1 });
+        if (beat % 5 === server) await client.delete(path).catch(() => undefined);
+      }
+      return own;
+    }),
+  );
+  await until(async () => values.length >= 60 && !(await other.exists(path)));
+  expect(values.toSorted()).toEqual(written.flat().toSorted());
+  watch.close();
+});
+
+it('a put takes effect once and in order although its connection is cut', async () => {
+  await using proxy = await TcpProxy.start(cluster.endpoints[0]!);
+  await using client = createClient({ endpoints: [proxy.address], discover: false, logger: false });
+  const paths = Array.from({ length: 6 }, newPath);
+  for (const path of paths) await other.create(path, '', LONG);
+  let chunks = 0;
+  proxy.onBytes = (bytes) => {
+    if (++chunks % 17 === 0 && chunks < 150) queueMicrotask(() => proxy.cut());
+    return bytes;
+  };
+  const options = { timeoutMs: PATIENCE_MS };
+  const results = await Promise.all(
+    paths.flatMap((path) => [client.put(path, 'a', { ...LONG, ...options }), client.set(path, 'b', options)]),
+  );
+  expect(results.map(({ stat }) => stat.version)).toEqual(paths.flatMap(() => [1, 2]));
+  expect(chunks).toBeGreaterThan(17);
+});
+
+describe('while the client asks for the TTL', () => {
+  /** Starts a put of another client's znode, and holds the first answer about its TTL back. */
+  async function holdPut(options = {}, change = (answer: object) => answer) {
+    const [client, path] = [clientOf(), newPath()];
+    await other.create(path, 'theirs', LONG);
+    const { clusterAccess } = (client as unknown as { caller: Caller }).caller;
+    const read = clusterAccess.read.bind(clusterAccess);
+    let release!: () => void;
+    const spy = vi.spyOn(clusterAccess, 'read').mockImplementationOnce(async (...args) => {
+      await new Promise<void>((resolve) => (release = resolve));
+      return change((await read(...args)) as object);
+    });
+    const put = client.put(path, 'own', { ...LONG, ...options });
+    put.catch(() => undefined);
+    await until(() => spy.mock.calls.length > 0);
+    return { client, path, put, release };
+  }
+
+  it('the znode may vanish', async () => {
+    const { path, put, release } = await holdPut();
+    await other.delete(path);
+    await cluster.untilConverged();
+    release();
+    expect(await put).toMatchObject({ created: true });
+  });
+
+  it('a server that is behind is not believed', async () => {
+    const { put, release } = await holdPut({}, (answer) => ({ ...answer, zxid: 1n, ttlMs: 0n }));
+    release();
+    expect(await put).toMatchObject({ created: false, stat: { version: 1 } });
+  });
+
+  it('an abort rejects the put for certain, and lets the calls behind it go', async () => {
+    const controller = new AbortController();
+    const { client, path, put, release } = await holdPut({ signal: controller.signal });
+    const read = client.get(path);
+    controller.abort();
+    expect(await failure(put)).toMatchObject({ code: 'ABORTED', outcome: 'rejected' });
+    expect((await read).text()).toBe('theirs');
+    release();
+    expect((await client.get(path)).text()).toBe('theirs');
+  });
+
+  it('a lock is not handed over', async () => {
+    const { client, put, release } = await holdPut();
+    const lock = newPath();
+    const { zxid } = await other.create(lock);
+    const watch = other.watch(lock, { scope: 'children', from: zxid });
+    const held = withLock(client, lock, () => void setTimeout(release, 50));
+    for await (const event of watch) {
+      if (event.type !== 'deleted') continue;
+      expect(event.zxid).toBeGreaterThan((await put).zxid);
+      break;
+    }
+    await held;
+  });
+});
+
+it("has put's errors, for a new znode and for a renewal", async () => {
+  const path = newPath();
+  await other.put(`${path}/a`, '', LONG);
+  await other.setQuota(path, { bytesHard: 5 });
+  for (const name of ['a', 'b', 'c/d']) {
+    const child = `${path}/${name}`;
+    expect(await failure(other.put(child, 'too long', LONG))).toMatchObject({ code: 'QUOTA_EXCEEDED', path: child });
+    for (const bytes of [1_048_577, 3_000_000])
+      expect(await failure(other.put(child, new Uint8Array(bytes), LONG))).toMatchObject({ code: 'VALUE_TOO_LARGE' });
+  }
+  expect(await failure(other.put(`${path}/a`, '', { ttlMs: 5 }))).toMatchObject({ code: 'NODE_EXISTS' });
+  expect(await failure(other.put('/', '', LONG))).toMatchObject({ code: 'NODE_EXISTS' });
+  for (const ttlMs of [0, 1.5, 2 ** 40, '5', null])
+    expect(await failure(other.put(path, '', { ttlMs } as never))).toMatchObject({ code: 'BAD_ARGUMENTS' });
+  await other.setQuota(path, null);
+  expect(await other.put(`${path}/a`, new Uint8Array(1_048_576), LONG)).toMatchObject({ stat: { version: 1 } });
+});
