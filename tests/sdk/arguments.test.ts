@@ -169,7 +169,7 @@ const UNCHECKED: [owner: string, names: string][] = [
   ['testing.TestCluster', 'server leader restart isolate crash delay expireSession'],
   ['testing.TestServer', 'slowDisk failDisk'],
   // Not part of the type `Watch`.
-  ['watch', 'onHandedOut onStanding onBatch stepOf onSingle onAnswer onThrown onEnd'],
+  ['watch', 'onHandedOut onStanding onBatch joinGroup stepOf onSingle onAnswer onThrown onEnd'],
 ];
 
 type AnyFunction = (...args: unknown[]) => unknown;
