@@ -200,6 +200,13 @@ describe('closing a session', () => {
     expect([closing.status, session.state, cluster.stream.isClosed]).toEqual(['resolved', 'closed', true]);
   });
 
+  it('does not reject for a timeout that is no number', async () => {
+    const { session } = await startScriptedSession();
+    const closing = track(session.close({ timeoutMs: 5n as never }));
+    await advance();
+    expect([closing.status, session.state]).toEqual(['resolved', 'closed']);
+  });
+
   it('is complete if the reply is lost and the next server no longer knows the session', async () => {
     const { cluster, session } = await startScriptedSession();
     const [loop, closing] = [trackWatch(session, '/a'), track(session.close())];

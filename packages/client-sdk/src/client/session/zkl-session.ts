@@ -16,6 +16,7 @@ import { toBigint } from '../../base/zxid.js';
 import { isZklError, makeError, type ZklError } from '../../base/api/zkl-error.js';
 import type { CallOptions } from '../../base/api/call-options.js';
 import type { HistoryChange } from '../../engine/cluster/cluster-uuids.js';
+import { requireTimeout } from '../../engine/shared/resolve-options.js';
 import { WAIT_SHARE_MAX } from '../../engine/stream/exclusions.js';
 import { keepAliveOf } from '../../engine/stream/keep-alive-request.js';
 import type { PipelineSession } from '../../engine/stream/pipeline-session.js';
@@ -188,7 +189,8 @@ export class ZklSession extends ZklCalls implements Session, SessionInternals {
     try {
       const close = (): Promise<void> => {
         // The timeout of the close would drop the handovers that wait for an exclusion before it.
-        this.caller.pipeline.exclusions.limitWaits((options?.timeoutMs ?? timeoutMs) * WAIT_SHARE_MAX);
+        const closeMs = requireTimeout('timeoutMs', options?.timeoutMs, timeoutMs);
+        this.caller.pipeline.exclusions.limitWaits(closeMs * WAIT_SHARE_MAX);
         return this.#close({ ...INTERNAL_CALL, timeoutMs, ...options });
       };
       const wait = { signal: options?.signal, withinMs: options?.timeoutMs, isRelease: true };
