@@ -1,8 +1,7 @@
 import { LockService, type AcquireResponse } from '@zkl/protocol/lean-lock';
 import type { CallOptions } from '../base/api/call-options.js';
 import { isZklError, makeError } from '../base/api/zkl-error.js';
-import { attempt } from '../base/attempt.js';
-import { checkArguments, checkCallOptions, copyOptions } from '../base/options/call-arguments.js';
+import { checkArguments, checkCallOptions } from '../base/options/call-arguments.js';
 import { requirePath } from '../base/options/path.js';
 import { badArguments, show, wholeNumber } from '../base/options/validate.js';
 import { JoinedSignal } from '../base/signals/join-signals.js';
@@ -192,21 +191,22 @@ export async function renewLease(client: Client, lease: string, options: CallOpt
  * first waits for the client's earlier writes, for at most a quarter of its `sessionTimeoutMs`, or
  * this call's `timeoutMs`.
  *
- * The wait for a write that was given up counts against the call's timeout. If it uses all of that,
- * the call fails and the lease is not released, so that the write cannot follow the release.
+ * The wait for a write that was given up counts against the call's timeout. If the call times out
+ * after such a wait, its outcome is `unknown`, and the client continues with the release.
  */
 export async function releaseLease(client: Client, lease: string, options: CallOptions = {}): Promise<void> {
   checkArguments('releaseLease(client, lease, options)', options, arguments[3]);
   checkLease('releaseLease', lease, options);
   const caller = callerOf(client);
   const timeout = new ReleaseTimeout(caller, options);
-  const { signal, onExcluding } = timeout;
-  const wait = { signal, onExcluding, withinMs: options.timeoutMs, bypassesStream: true, isRelease: true };
-  const send = (): Promise<void> =>
-    attempt(() => sendRelease(caller, lease, { ...copyOptions(options), timeoutMs: timeout.end() }));
-  const releasing = handOver(client, undefined, send, wait);
+  const wait = { signal: options.signal, withinMs: options.timeoutMs, bypassesStream: true, isRelease: true };
+  const send = (): Promise<void> => {
+    timeout.onSent();
+    return sendRelease(caller, lease, options);
+  };
+  const releasing = handOver(client, undefined, send, { ...wait, onExcluding: timeout.onExcluding });
   drainOf(client).stayOpenFor(releasing);
-  await releasing;
+  await timeout.limit(releasing);
 }
 
 async function sendRelease({ clusterAccess }: Caller, lease: string, options: CallOptions): Promise<void> {

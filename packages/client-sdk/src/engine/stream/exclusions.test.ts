@@ -702,15 +702,40 @@ describe('the release of a lease, after its client has given up a write', () => 
   it.each([
     ['its own', { timeoutMs: 1_000 }, {}],
     ["its client's", {}, { timeoutMs: 1_000 }],
-  ])('fails at %s timeout without being sent, with the error of the exclusion', async (_, options, clientOptions) => {
-    const { cluster, released, events } = await release(options, clientOptions);
+  ])('fails at %s timeout, with the error of the exclusion', async (_, options, clientOptions) => {
+    const { cluster, released } = await release(options, clientOptions);
     cluster.onHello = (stream) => stream.sendGoodbye('NO_QUORUM');
     await cluster.reply(refused('NO_QUORUM'));
     await advance(800);
     expect(released.status).toBe('pending');
     await advance(100);
-    expect(released.status).toBe('NO_QUORUM rejected');
-    expect(cluster.calls).not.toContain('Release');
+    expect(released.status).toBe('NO_QUORUM unknown');
+  });
+
+  it('keeps the error of the exclusion while its request is unanswered', async () => {
+    const { cluster, released } = await release({ timeoutMs: 4_000 });
+    cluster.failures['Release'] = 'silent';
+    cluster.onHello = (stream) => stream.sendGoodbye('NO_QUORUM');
+    await cluster.reply(refused('NO_QUORUM'));
+    await advance(4_000);
+    expect([released.status, cluster.calls.includes('Release')]).toEqual(['NO_QUORUM unknown', true]);
+  });
+
+  it('is sent with a warning when the exclusion has taken its own timeout', async () => {
+    const { cluster, released, events } = await release({ timeoutMs: 1_000 });
+    await advance(1_000);
+    expect([released.status, cluster.calls.includes('Release')]).toEqual(['TIMEOUT unknown', true]);
+    expect(events).toContain('handover_timed_out');
+  });
+
+  it("is sent behind an exclusion that is confirmed after its client's timeout, also during close", async () => {
+    const { cluster, client, released, events } = await release({}, { timeoutMs: 1_000 });
+    await advance(1_000);
+    const closing = track(client.close());
+    await advance(100);
+    expect([released.status, cluster.calls.includes('Release')]).toEqual(['TIMEOUT unknown', false]);
+    for (const reply of [EXCLUDED, ABSENT]) await cluster.reply(reply);
+    expect([closing.status, cluster.calls.includes('Release')]).toEqual(['resolved', true]);
     expect(events).not.toContain('handover_timed_out');
   });
 
