@@ -59,10 +59,17 @@ describe.skipIf(process.platform !== 'linux')('standard input', () => {
   test.for([
     'while read name; do $Z create /loop-$name >/dev/null; echo $name; done < lines',
     'cat lines | while read name; do $Z get /flag >/dev/null; echo $name; done',
+    // The parent of zkl is wc, which does not have the loop's input.
+    `cat lines | Z="$Z" bash -c 'while read name; do wc < <($Z get /flag) >/dev/null; echo $name; done'`,
     'cat lines | $Z lock /lock --quiet -- cat',
     'ln -s /dev/stdin link; cat lines | $Z put /link --from-file link >/dev/null; $Z get /link --raw',
   ])('stays whole, without a note, in `%s`', { tags: 'slow' }, async (script) => {
     expect(await sh(script)).toEqual({ stdout: 'a\nb\n', stderr: '' });
+  });
+
+  test('that holds the configuration of a server stays whole', { tags: 'slow' }, async () => {
+    const script = `echo 'port: x' | ZKL_CONFIG=/dev/stdin "${process.execPath}" "$ZKL_SERVER_PROGRAM" || true`;
+    expect((await sh(script)).stderr).toMatch(/^zkl-server: CONFIGURATION: port = "x"/);
   });
 
   test('from child_process gets a note only if it has data', async () => {

@@ -6,8 +6,8 @@
 import { fstatSync, readdirSync, readFileSync, readlinkSync, readSync } from 'node:fs';
 import { Socket } from 'node:net';
 
-/** A parent with more open files is assumed to share its standard input. */
-const PARENT_FILES_MAX = 1_024;
+/** An ancestor with more open files is assumed to share standard input. */
+const ANCESTOR_FILES_MAX = 1_024;
 /** Opening such a path leaves the offset of a redirected file at 0, although the file is read. */
 const INPUT_PATH = /\/dev\/stdin|\/fd\/0/;
 
@@ -43,19 +43,31 @@ function isAtStart(): boolean {
   return /^pos:\s*0$/m.test(readFileSync('/proc/self/fdinfo/0', 'utf8'));
 }
 
-/** Whether the parent has created the pipe or socket for this process, and has kept no copy. */
+/**
+ * Whether the pipe or socket was created for this process, so that no ancestor in its session has
+ * it open. The parent alone does not tell: in `jq < <(zkl get /a)`, it is jq, which has replaced
+ * the input that zkl has inherited from their shell.
+ */
 function isOwnPipe(): boolean {
-  const { ppid } = process;
   const pipe = readlinkSync('/proc/self/fd/0');
+  const { parent, session } = relativesOf('self');
   // Any process can open a named pipe. An orphan's new parent says nothing about its input.
-  if (!/^(?:pipe|socket):/.test(pipe) || ppid <= 1 || sessionOf('self') !== sessionOf(ppid)) return false;
-  const files = readdirSync(`/proc/${ppid}/fd`);
-  return files.length <= PARENT_FILES_MAX && files.every((fd) => targetOf(`/proc/${ppid}/fd/${fd}`) !== pipe);
+  if (!/^(?:pipe|socket):/.test(pipe) || parent <= 1 || relativesOf(parent).session !== session) return false;
+  for (let pid = parent; pid > 0;) {
+    const ancestor = relativesOf(pid);
+    if (ancestor.session !== session) break;
+    const files = readdirSync(`/proc/${pid}/fd`);
+    if (files.length > ANCESTOR_FILES_MAX || files.some((fd) => targetOf(`/proc/${pid}/fd/${fd}`) === pipe))
+      return false;
+    pid = ancestor.parent;
+  }
+  return true;
 }
 
-function sessionOf(pid: number | 'self'): string | undefined {
+function relativesOf(pid: number | 'self'): { readonly parent: number; readonly session: number } {
   const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
-  return stat.slice(stat.lastIndexOf(')')).split(' ')[4];
+  const [, , parent, , session] = stat.slice(stat.lastIndexOf(')')).split(' ');
+  return { parent: Number(parent), session: Number(session) };
 }
 
 /** Undefined if the file has been closed meanwhile. */

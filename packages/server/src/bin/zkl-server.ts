@@ -8,7 +8,6 @@ import { nudgeThreadPool } from '@zkl/log-store/internal';
 import { Command } from 'commander';
 import { pasteable } from '../base/pasteable.js';
 import { requireNode } from '../base/require-node.js';
-import { unreadInput } from '../base/unread-input.js';
 import { VERSION } from '../base/version.js';
 import { tuneV8 } from './tune-v8.js';
 import { addChartCommands } from './chart-commands.js';
@@ -19,10 +18,7 @@ import { addImportCommand, addRestoreCommand } from './restore-command.js';
 import { addRunCommand } from './run-command.js';
 import { commonOptionsHelp } from './option-flags.js';
 import { exitWith } from './exit.js';
-
-function noteUnreadInput(): void {
-  if (unreadInput(process.argv) === 'data') console.error('zkl-server: standard input is not read by this command');
-}
+import { noteUnreadInput } from './note-unread-input.js';
 
 const program = new Command('zkl-server')
   .description('The server of zkl, a distributed coordination service.')
@@ -32,9 +28,8 @@ const program = new Command('zkl-server')
   .hook('preAction', (_program, command) => {
     // `run` sets the flags itself, once its server has started.
     if (command.name() !== 'run') tuneV8();
-    else noteUnreadInput();
   })
-  // The source of a restore may be standard input, so the other commands have their turn first.
+  // `run` does that itself, once it has read its configuration.
   .hook('postAction', (_program, command) => {
     if (command.name() !== 'run') noteUnreadInput();
   })
