@@ -2,6 +2,7 @@
 // Tests of server processes with a low limit on open files, which only Linux reports.
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
+import { connect as connectHttp2 } from 'node:http2';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { createClient, isZklError, type Client } from '@zkl/client-sdk';
@@ -126,6 +127,28 @@ describe.skipIf(process.platform !== 'linux')('a low limit on open files', () =>
         .exists('/')
         .catch(() => undefined),
     );
+  });
+
+  it('prints the commands to paste once for all the owners that it refuses', async () => {
+    await using cleanup = new Cleanup();
+    const server = new ServerProcess(cleanup, [
+      ...['bash', '-c', 'ulimit -n 128; exec "$@"', 'bash', process.execPath, ...NODE_ARGS],
+      ...['--port', '0', '--data-dir', await temporaryDirectory(cleanup)],
+    ]);
+    const address = (await server.event('serving')).address!;
+    const isRefused = (localAddress: string) =>
+      new Promise<boolean>((resolve) => {
+        const createConnection = () =>
+          connect({ port: Number(address.split(':')[1]), host: '127.0.0.1', localAddress });
+        const session = connectHttp2(`http://${address}`, { createConnection }).on('error', () => undefined);
+        cleanup.add(() => session.destroy());
+        session.once('remoteSettings', () => resolve(false)).once('close', () => resolve(true));
+      });
+    for (const owner of ['127.0.0.2', '127.0.0.3'])
+      for (let count = 0; count < 128 && !(await isRefused(owner));) count++;
+    const { stdout, stderr } = await zkl(['status', '--check'], { environment: { ZKL_ENDPOINTS: address } });
+    expect(stdout).toMatch(/refuses address 127.0.0.2.*refuses address 127.0.0.3/s);
+    expect(stderr.match(/ZklClientLimited, with commands to paste/g)).toHaveLength(1);
   });
 
   it('does not blame the disk if the descriptors run out anyway', async () => {

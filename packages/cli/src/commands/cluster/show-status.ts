@@ -83,7 +83,8 @@ export async function showStatus(context: Context, flags: StatusFlags): Promise<
   if (isForScripts && !output.json) {
     const complete = problemsOf({ ...facts, isLocal }, (command) => spellCommand(context, command));
     const changed = complete.filter((each, at) => problems.includes(found[at]!) && each.remedy !== found[at]!.remedy);
-    for (const { name, remedy } of changed) output.note(`${name}, with commands to paste: ${remedy}`);
+    const lines = changed.map(({ name, remedy }) => `${name}, with commands to paste: ${remedy}`);
+    for (const line of new Set(lines)) output.note(line);
   }
   if (failure) throw failure;
   return isCheck && hasFailed ? EXIT_FAILED : EXIT_OK;
