@@ -99,6 +99,12 @@ export function systemCodeOf(error: unknown): string | undefined {
 /** The system error codes for a full disk and for an exhausted disk quota. */
 export const DISK_FULL_CODES: ReadonlySet<string> = new Set(['ENOSPC', 'EDQUOT']);
 
+/** What to do after the system errors that a setting of the host causes, on an intact disk. */
+const DISK_ADVICE: ReadonlyMap<string, string> = new Map([
+  ['EACCES', "let the server's user write to the data directory and its files"],
+  ['EFBIG', 'raise the limit on the size of files (ulimit -f or LimitFSIZE)'],
+]);
+
 /** What to do after an error for which `isOutOfDescriptors` holds. */
 export const DESCRIPTOR_ADVICE =
   'raise the limit on open files (ulimit -n or LimitNOFILE; for ENFILE, fs.file-max), or find what leaks them, then start again';
@@ -136,9 +142,10 @@ export function diskError(doing: string, cause: unknown): Error {
       { cause },
     );
   }
+  const advice = DISK_ADVICE.get(code) ?? 'check the disk and its mount';
   return new LogStoreError(
     'DISK_FAILED',
-    `The disk failed (${code}) while ${doing}: check the disk and its mount, then start the server again.`,
+    `The disk failed (${code}) while ${doing}: ${advice}, then start the server again.`,
     { cause },
   );
 }
