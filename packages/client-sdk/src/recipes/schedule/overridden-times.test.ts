@@ -118,10 +118,10 @@ describe("a service's time, when a newer instance with another expression has le
   });
 
   it('runs after a manual run, and after a time of the service before the other came', () => {
-    const job = overridden('02:50', TOKYO, utc('0 2,3 * * *'));
-    job.requestedAt = at('02:50');
+    const job = overridden('02:50', TOKYO, utc('0 2,3 * * *')).until('02:55');
+    job.requestedAt = job.nowMs;
     job.until('03:10').leave().serve();
-    expect(job.summary).toEqual(['02:00 succeeded', '02:50 succeeded', '03:00 succeeded']);
+    expect(job.summary).toEqual(['02:00 succeeded', '02:55 succeeded', '03:00 succeeded']);
   });
 
   it('runs although the other had a time just as the service registered', () => {
@@ -174,6 +174,16 @@ describe("a service's time, when a newer instance with another expression has le
     expect([job.started, job.summary]).toEqual([[], ['03:00 missed']]);
   });
 
+  it('is skipped if it is the very moment of the return', () => {
+    const job = overridden('02:50', utc('55 2 * * *')).until('03:00').leave().serve();
+    expect(job.summary).toEqual(['02:55 succeeded', '03:00 missed']);
+  });
+
+  it('is not skipped if it has been due since before the other came', () => {
+    const job = new Job(DAILY).until('03:02', true).pause().join(TOKYO).until('03:10').leave().serve();
+    expect(job.resume().serve().summary).toEqual(['03:00 succeeded']);
+  });
+
   it('does not run if the job is still paused', () => {
     const job = overridden('02:50').pause().until('03:10').leave().serve();
     expect(job.summary).toEqual(['03:00 paused']);
@@ -197,6 +207,13 @@ describe("a service's time, when a newer instance with another expression has le
     job.record = { ...newRecord(DAILY), plannedAt: job.nowMs };
     job.until('03:05').join(TOKYO).until('03:10').leave().serve();
     expect(job.started).toEqual([at('03:00')]);
+  });
+
+  it.each([false, true])('is not skipped if it has run and left the list, whose first is a retry: %s', (isRetry) => {
+    const { record, instances, nowMs } = new Job(TOKYO).join(utc('* * * * *')).until('00:30');
+    const runs = isRetry ? record.runs.with(0, { ...record.runs[0]!, scheduledAt: 0, isRetry }) : record.runs;
+    const stat = { mtime: nowMs } as Stat;
+    expect(recoverTimes({ ...record, runs }, nowMs, { instances, stat }).runs).toEqual(runs);
   });
 
   it('is not added before the oldest of a full list, whatever was repeated', () => {
@@ -287,7 +304,10 @@ it("of a service's times, none vanishes, runs twice, runs in a pause or precedes
     for (const ms of hasClockSteps ? [] : job.started)
       if (pauses.some(({ from, until }) => from < ms && ms <= until)) faults.push(`${clock(ms)} ran in a pause`);
     const { runs, plannedAt } = job.record;
-    const own = timetableOf(job.instances[0]!).next(runs.length < 20 ? DAY_START_MS : runs[0]!.scheduledAt, 100);
+    const own = timetableOf(job.instances[0]!).next(
+      runs.length < 20 ? DAY_START_MS : runs.find(({ isManual }) => !isManual)!.scheduledAt,
+      100,
+    );
     for (const ms of hasOldRunners ? [] : own)
       if (ms <= plannedAt! && countOf(ms) === 0) faults.push(`${clock(ms)} has vanished`);
     expect(faults, `seed ${seed}`).toEqual([]);

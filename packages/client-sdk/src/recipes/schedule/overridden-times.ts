@@ -45,13 +45,14 @@ export function recoverTimes(
 
   let { runs } = record;
   // If the clock has gone back, the other expression has applied before its instance's `ctime`.
-  let afterMs = Math.max(ctime, since - CLOCK_STEP_MS_MAX, startOfRuns(runs));
+  let afterMs = Math.max(ctime, since - CLOCK_STEP_MS_MAX);
   for (const { from, until } of [...taken, { from: Infinity, until: Infinity }]) {
     const endMs = Math.min(from, plannedAt);
     const firstMs = afterMs < endMs ? (times.after(afterMs) ?? Infinity) : Infinity;
     if (firstMs <= endMs) runs = withSkipped(runs, firstMs, times.last(firstMs, endMs));
     afterMs = Math.max(afterMs, until);
   }
+  // Times before the oldest outcome of a full list may have run. Their entry is the first to go.
   return { plannedAt, runs: runs.slice(-RUNS_MAX) };
 }
 
@@ -65,11 +66,6 @@ function takenPeriodsOf({ runs, current, dueAt }: JobRecord): Pause[] {
         : [{ from: run.scheduledAt - 1, until: run.until ?? run.scheduledAt }],
     )
     .sort((a, b) => a.from - b.from);
-}
-
-/** The outcomes of earlier times may have been dropped, and a new one would be dropped too. */
-function startOfRuns(runs: readonly EndedRun[]): number {
-  return runs.length < RUNS_MAX ? 0 : (runs.find(({ isRetry }) => isRetry !== true)?.scheduledAt ?? Infinity);
 }
 
 /** Inserts the outcome where it would be if it had been recorded at its time. */
