@@ -9,7 +9,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { startCluster, type Cluster } from '../support/cluster.js';
 import { PATIENCE_MS, until } from '../support/until.js';
-import { blocksOf, readPage, type Command, type Project } from './follow-page.js';
+import { blocksOf, Project, readPage, type Command } from './follow-page.js';
 import { buildExamples, hasTools } from './language-examples.js';
 
 const JOINED = 'joined as ';
@@ -34,6 +34,19 @@ async function interrupt(command: Command): Promise<void> {
   command.kill('SIGINT');
   expect(await command.exited, command.output()).toBe(0);
 }
+
+// It needs none of the tools for gRPC.
+test('the transaction of docs/other-languages.md creates and renews a TTL znode, as put does', async () => {
+  await using own = new Cleanup();
+  const [project, cluster] = [await Project.create(own), await startCluster(own, 1)];
+  const section = /^## JSON over HTTP$.*?^## /ms.exec(await readPage('docs/other-languages.md'))![0];
+  await project.follow(section, { edit: (text) => text.replaceAll('127.0.0.1:7001', cluster.endpoints[0]!) });
+  const client = cluster.client();
+  expect(await client.put('/beats/a', 'up', { ttlMs: 30_000 })).toMatchObject({ stat: { version: 2 } });
+  await client.delete('/beats/a');
+  await project.run('sh beat.sh');
+  expect(await client.put('/beats/a', 'up', { ttlMs: 30_000 })).toMatchObject({ stat: { version: 1 } });
+});
 
 describe.skipIf(!hasTools)('docs/other-languages.md', () => {
   let project: Project;

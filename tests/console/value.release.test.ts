@@ -208,8 +208,8 @@ describe.skipIf(!hasChromium)("the console's value page", () => {
     await expect.poll(() => client.exists('/app/job-0000000000')).toBeUndefined();
     expect((await client.history('/app/job-0000000000')).versions[1]!.text()).toBe('payload');
 
-    await client.put('/app/worker', 'alive', { ttlMs: 90_000 });
-    await goTo(page, '/app/worker');
+    await client.put('/worker', 'alive', { ttlMs: 90_000 });
+    await goTo(page, '/worker');
     await expectText(page.locator('.facts'), '1 min 30 s');
 
     await startChild('box');
