@@ -33,6 +33,15 @@ it.skipIf(!isInHistory(RELEASE_0_2.commit))(
     const rejected = { reason: { code: 'UNIMPLEMENTED', outcome: 'rejected' } };
     expect(await Promise.allSettled(calls)).toMatchObject([rejected, rejected, { value: { stat: { version: 1 } } }]);
 
+    // Release 0.2 has TTLs, but cannot report them, so a client renews only what it has put there.
+    const ttl = { ttlMs: 600_000 };
+    expect(await old.put('/beat', '1', ttl)).toMatchObject({ created: true });
+    expect(await old.put('/beat', '2', ttl)).toMatchObject({ stat: { version: 1 } });
+    expect(await Promise.allSettled([old.put('/a', '5', ttl), old.put('/f/g', '5', ttl)])).toMatchObject([
+      rejected,
+      rejected,
+    ]);
+
     const request = { path: '/f/g', parents: true };
     expect(await detailOf(znodesOf(leader).create(request))).toMatchObject({ code: 'NO_NODE' });
     const withId = { ...request, writeId: { clientId: 'c', requestId: 1n } };
