@@ -1,6 +1,6 @@
 /** Checks the guarantee of `schedule`: compares a job's record with what its function did. */
 import assert from 'node:assert/strict';
-import type { Client } from '@zkl/client-sdk';
+import type { Client, Watch } from '@zkl/client-sdk';
 
 const RUNS_MAX = 20;
 const HOUR_MS = 3_600_000;
@@ -79,10 +79,12 @@ export class JobLedger {
   readonly #revived: number[] = [];
   /** For each outcome, the token of the last attempt before it. */
   readonly #lastTokens = new Map<Outcome, bigint>();
+  readonly #watch: Watch;
   #record: StoredRecord = { runs: [] };
 
   constructor(client: Client, name: string) {
-    void client.watch(`/schedules/${name}`, { snapshot: true, data: true, stat: true }).forEach((event) => {
+    this.#watch = client.watch(`/schedules/${name}`, { snapshot: true, data: true, stat: true });
+    void this.#watch.forEach((event) => {
       if (event.type === 'deleted') return;
       for (const { data, stat } of event.type === 'reset' ? event.nodes : [event]) {
         const record = JSON.parse(Buffer.from(data!).toString()) as StoredRecord;
@@ -90,6 +92,11 @@ export class JobLedger {
         this.#add(record);
       }
     });
+  }
+
+  /** The ledger would miss a run that ends before this resolves. */
+  async ready(): Promise<void> {
+    await this.#watch.ready();
   }
 
   get planCount(): number {

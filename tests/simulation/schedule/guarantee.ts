@@ -57,6 +57,7 @@ export function keepsGuarantee(plant?: (transaction: Transaction) => void, oldSd
     };
     const admin = sim.cluster.client({ logger: false });
     const ledger = new JobLedger(admin, 'job');
+    await ledger.ready();
     const canceller = new Canceller(sim, new Random(sim.seed, 12), trueMs);
     const operator = new Operator(sim, admin, random, trueMs, periodMs);
     startAll(sim, async (p) => {
