@@ -18,6 +18,7 @@ interface Run {
 export interface Outcome extends Run {
   readonly until?: number;
   readonly outcome: string;
+  readonly durationMs?: number;
   readonly reason?: string;
 }
 
@@ -54,6 +55,8 @@ export interface JobCall {
   readonly clockMs?: number;
   /** When it last saw that its signal was not aborted. */
   aliveMs: number;
+  /** When it returned or threw. */
+  endMs?: number;
   isComplete: boolean;
 }
 

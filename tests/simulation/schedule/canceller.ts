@@ -39,16 +39,18 @@ export class Canceller {
       assert.ok(!isCancelled || this.#asked.has(scheduledAt), 'another run was cancelled');
     for (const { run, atMs } of this.#ended) {
       const [timeMs, startedMs] = [run.scheduledAt.getTime(), run.startedAt?.getTime()];
-      const isRecorded = outcomes.some(
+      const recorded = outcomes.find(
         ({ scheduledAt, startedAt, outcome, isCancelled = false }) =>
           scheduledAt === timeMs &&
           startedAt === startedMs &&
           outcome === run.outcome &&
           isCancelled === run.isCancelled,
       );
-      assert.ok(isRecorded || ledger.planCount > 1, 'cancel has reported an outcome that is not on record');
+      assert.ok(recorded || ledger.planCount > 1, 'cancel has reported an outcome that is not on record');
       const last = calls.find(({ token }) => ledger.starts.get(token)!.startedAt === startedMs && !evicted.has(token));
-      assert.ok((last?.aliveMs ?? 0) <= atMs, 'cancel has resolved before the end of the run');
+      // A function whose instance has lost the lock can still be stopping, and has no duration.
+      const endMs = recorded?.durationMs === undefined ? last?.aliveMs : last?.endMs;
+      assert.ok((endMs ?? 0) <= atMs, 'cancel has resolved before the end of the run');
     }
   }
 

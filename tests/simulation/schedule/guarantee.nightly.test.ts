@@ -8,7 +8,7 @@ test('a schedule keeps its guarantee under faults', async () => {
 });
 
 test('the simulation notices writes without a fence', async () => {
-  const scenario = keepsGuarantee((transaction) => (transaction.when = () => transaction));
+  const scenario = keepsGuarantee((transaction) => (transaction.when = () => transaction), undefined, false);
   await expect(simulate(scenario, { seeds: 200, minimise: false })).rejects.toThrow('an outcome was taken back');
 });
 

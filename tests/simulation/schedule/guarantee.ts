@@ -26,8 +26,13 @@ const cronOf = (periodMs: number): string => `*/${periodMs / 1_000} * * * * *`;
 /**
  * @param plant - Changes each transaction of the instances, to plant a bug.
  * @param oldSdk - An earlier release, with which half of the processes start.
+ * @param cancels - False keeps a lost cancellation from hiding another effect of a planted bug.
  */
-export function keepsGuarantee(plant?: (transaction: Transaction) => void, oldSdk?: TenantSdk): Scenario {
+export function keepsGuarantee(
+  plant?: (transaction: Transaction) => void,
+  oldSdk?: TenantSdk,
+  cancels = true,
+): Scenario {
   return async (sim) => {
     const random = new Random(sim.seed, 9);
     const periodMs = random.pick([2_000, 5_000, 20_000]);
@@ -45,6 +50,9 @@ export function keepsGuarantee(plant?: (transaction: Transaction) => void, oldSd
       const times = { scheduledAt: scheduledAt.getTime(), lastSuccessAt: lastSuccessAt?.getTime() };
       const call = { ...times, token, startMs: trueMs(), clockMs: clocks.latestMs(), aliveMs: 0, isComplete: false };
       calls.push(call);
+      await perform(call, signal).finally(() => Object.assign(call, { endMs: trueMs() }));
+    };
+    const perform = async (call: JobCall, signal: AbortSignal): Promise<void> => {
       if (operator.isBroken) throw new Error('broken');
       for (let leftMs = random.between(1, workMsMax); leftMs > 0; leftMs -= 500) {
         // It takes a while to stop, as real work does.
@@ -87,7 +95,7 @@ export function keepsGuarantee(plant?: (transaction: Transaction) => void, oldSd
     });
     await Promise.all([
       operator.work(FAULTS_MS),
-      canceller.work(FAULTS_MS),
+      cancels && canceller.work(FAULTS_MS),
       clocks.step(random, FAULTS_MS),
       sim.faults(FAULTS_MS),
     ]);
