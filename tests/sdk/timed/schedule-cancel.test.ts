@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { schedule, scheduleEach, Schedules, TimeoutError } from '@zkl/client-sdk';
 import type { Client, ScheduledRun, ScheduleOptions } from '@zkl/client-sdk';
 import { describe, expect, vi } from 'vitest';
+import { Turn } from '../../../packages/client-sdk/src/recipes/schedule/turn.js';
 import { RARELY, storeJob } from '../../support/stored-job.js';
 import { isPending, refusal, settle, sleep, timedTests, withResolvers } from './timed-test.js';
 
@@ -159,6 +160,29 @@ describe('cancel', () => {
       expect((await jobs.get('job')).runs[0]).toMatchObject({ outcome: 'running', isCancelled: false });
     });
 
+  it('stops the attempt that a waiting run starts after its first read', async ({ admin, client }) => {
+    const { jobs, work } = await startRun(admin, () => Promise.reject(new Error('No database')));
+    work.mockImplementation(untilAborted);
+    const operator = client();
+    afterNextRead(operator, () => jobs.runNow('job').then(settle));
+    expect(await new Schedules(operator).cancel('job')).toMatchObject({ ...CANCELLED, attempts: 2 });
+    expect(work.mock.calls[1]![0].signal.reason).toMatchObject({ code: 'CANCELLED' });
+  });
+
+  it('ends a run without an instance, and resolves with it among later skipped times', async ({ admin }) => {
+    const runs = [{ scheduledAt: 2_000, attempts: 0, outcome: 'skipped', reason: 'paused' }];
+    await storeJob(admin, '/job', { current: { scheduledAt: 1_000, attempts: 1, token: '1' }, runs });
+    expect(await new Schedules(admin, '/').cancel('job')).toMatchObject({ ...CANCELLED, scheduledAt: new Date(1_000) });
+  });
+
+  it('costs other attempts no read, and leaves them the note of a shutdown', async ({ admin }) => {
+    const reads = vi.spyOn(Turn.prototype, 'isCancelled');
+    const { job } = await startRun(admin, untilAborted);
+    void job.close();
+    await settle();
+    expect([reads.mock.calls, (await recordOf(admin)).current]).toMatchObject([[], { isStopping: true }]);
+  });
+
   it('writes nothing without such a run, or if its instance has an earlier release', async ({ admin }) => {
     await storeJob(admin, '/idle');
     await expect(new Schedules(admin, '/').cancel('idle')).rejects.toThrow(/^BAD_ARGUMENTS: Nothing was cancelled/);
@@ -185,7 +209,7 @@ describe('cancel', () => {
     end.resolve();
   });
 
-  it('reaches a runner whose read of the record fails once', { tags: 'slow' }, async ({ admin, sessions }) => {
+  it('reaches a runner whose read of the record fails once', async ({ admin, sessions }) => {
     const { jobs } = await startRun(admin, untilAborted);
     vi.spyOn(sessions[0]!, 'get').mockRejectedValueOnce(refusal('THROTTLED'));
     expect(await jobs.cancel('job')).toMatchObject(CANCELLED);
@@ -195,14 +219,17 @@ describe('cancel', () => {
 describe('at the limit on watches, cancel', () => {
   const it = timedTests({ limits: { watchesPerStreamMax: 1 } });
 
-  it('needs no second watch, and reaches a run without one within 5 s', { tags: 'slow' }, async ({ admin }) => {
+  it('needs no second watch, and reaches a run without one within 5 s', async ({ admin, sessions }) => {
     const jobs = new Schedules(admin);
     for (const name of ['watched', 'polled']) {
       await schedule(admin, name, { cron: RARELY }, untilAborted).ready;
       await jobs.runNow(name);
-      await sleep(6_000);
+      await sleep(1_000);
     }
     expect(await jobs.cancel('watched', { timeoutMs: 100 })).toMatchObject(CANCELLED);
     expect(await jobs.cancel('polled', { timeoutMs: 5_500 })).toMatchObject(CANCELLED);
+    const reads = vi.spyOn(sessions[0]!, 'get');
+    await sleep(5_500);
+    expect(reads).not.toHaveBeenCalled();
   });
 });

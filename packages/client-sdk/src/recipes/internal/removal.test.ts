@@ -34,6 +34,17 @@ it('a reset is a loss only if it shows another znode', () => {
   expect(onLoss).toHaveBeenCalledOnce();
 });
 
+it('a listener learns that a reset or a refused watch may hide a write', async () => {
+  const queue = new MemoryQueue();
+  const [path, listener] = [queue.add(), { onSet: vi.fn(), onUnwatched: vi.fn() }];
+  const removal = new Removal(queue.session, { path, czxid: 1n }, 1n, listener);
+  queue.resetWatches(path);
+  queue.failWatches(path, BUSY);
+  await vi.advanceTimersByTimeAsync(0);
+  expect([listener.onSet.mock.calls.length, listener.onUnwatched.mock.calls.length]).toEqual([1, 1]);
+  removal.ignore();
+});
+
 it.each(['delete', 'put'] as const)('a loss (%s) is found by a read while the watch is refused', async (change) => {
   const { queue, path, onLoss } = start();
   queue.failWatches(path, BUSY);
