@@ -55,13 +55,16 @@ function isRepetition(name: string, rule: (typeof ALL_RULES)[number]): boolean {
 // All but the first transport run only at night.
 describe.each(TRANSPORTS.slice(0, sample(1, 1, Infinity)))('%s', (transport) => {
   beforeEach(async () => void (fixture = await Fixture.create(cluster.endpoints, transport)));
-  /** A pending `fetch` always keeps Node.js alive. */
-  const canIdle = transport !== 'fetch';
+  /**
+   * The client for browsers knows no process. Its pending requests keep Node.js alive, it warns on
+   * the console, and it does not see the locks of other clients.
+   */
+  const knowsProcess = transport !== 'fetch';
 
   describe.each(NAMES)('%s', (name) => {
     for (const rule of ALL_RULES) {
       const cell = rowOf(name)[rule];
-      if (rule === 'idle' && !canIdle) continue;
+      if (rule === 'idle' && !knowsProcess) continue;
       if (typeof cell === 'function') it(rule, { tags: isRepetition(name, rule) ? ['slow'] : [] }, () => cell(fixture));
     }
   });
@@ -288,7 +291,7 @@ describe.each(TRANSPORTS.slice(0, sample(1, 1, Infinity)))('%s', (transport) => 
       await until(() => extend.mock.settledResults.some(({ type }) => type === 'fulfilled'));
     });
 
-    it.each(canIdle ? [true, false] : [])(
+    it.each(knowsProcess ? [true, false] : [])(
       'lets the process exit beside a function that never returns (stream: %s)',
       { tags: 'slow' },
       (stream) =>
@@ -425,6 +428,7 @@ describe.each(TRANSPORTS.slice(0, sample(1, 1, Infinity)))('%s', (transport) => 
     });
 
     const reject = (): Promise<void> => Promise.reject(new Error('disk full'));
+    if (!knowsProcess) return;
     it.each([
       ['ZKL_CALLBACK_FAILED', undefined],
       ['ZKL_LOGGER_FAILED', { log: reject, warn: reject }],
@@ -439,13 +443,15 @@ describe.each(TRANSPORTS.slice(0, sample(1, 1, Infinity)))('%s', (transport) => 
     });
   });
 
-  describe('a process that waits for itself is reported', { tags: 'slow' }, () => {
-    it.each(Object.entries({ locked, leading }))('%s', async (_, run) => {
+  it.each(knowsProcess ? Object.entries({ locked, leading }) : [])(
+    'a process that waits for itself is reported: %s',
+    { tags: 'slow' },
+    async (_, run) => {
       await startBlocked(fixture, run, fixture.client());
       void outcomeOf(run(fixture.client({ timeoutMs: 50 }), nothing));
       expect((await fixture.logged('waits_for_itself')).path).toBe('/a');
-    });
-  });
+    },
+  );
 
   describe('the session of withLock', () => {
     /** Makes the monotonic clock jump while no timer runs, as it does in a blocked process. */
