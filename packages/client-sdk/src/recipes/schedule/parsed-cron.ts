@@ -1,5 +1,5 @@
 /** A cron expression without a zone. A list has far fewer of these than of their pairs. */
-import { Cron, CronDate, CronPattern } from 'croner';
+import { CronDate, CronPattern } from 'croner';
 import { BoundedCache } from './bounded-cache.js';
 import { splitCron, withExplicitRanges } from './cron-fields.js';
 
@@ -13,7 +13,6 @@ const yearTables = new BoundedCache<Uint8Array>(256);
 /** The other tables take 2 KB for each pattern, and few differ. croner only reads them. */
 const fieldTables = new BoundedCache<number[]>(1_024);
 const FIELDS = ['second', 'minute', 'hour', 'day', 'month', 'dayOfWeek', 'nearestWeekdays'] as const;
-let zonedSearch: Cron | undefined;
 
 /** @throws croner's error if the expression is invalid. */
 export function parseCron(cron: string): ParsedCron {
@@ -42,15 +41,5 @@ export class ParsedCron {
   /** The next match on a clock that never changes. */
   wallTimeAfter(wallMs: number): number | null {
     return new CronDate(new Date(wallMs), 0).increment(this.#pattern, {}, false)?.getTime() ?? null;
-  }
-
-  /** The next moment at which the clocks of a zone match. */
-  timeAfter(ms: number, timeZone: string): number | null {
-    // Only a `Cron` follows clock changes, and its constructor accepts no parsed pattern. Setting
-    // its private field is safe because the client's build includes one exact version of croner.
-    zonedSearch ??= new Cron('* * * * *');
-    (zonedSearch['_states'] as { pattern: CronPattern }).pattern = this.#pattern;
-    zonedSearch.options.timezone = timeZone;
-    return zonedSearch.nextRun(new Date(ms))?.getTime() ?? null;
   }
 }

@@ -1,5 +1,6 @@
 import { CronPattern } from 'croner';
 import { expect, it, vi } from 'vitest';
+import { ParsedCron } from './parsed-cron.js';
 import { Timetable, timetableOf } from './timetable.js';
 
 it.each([
@@ -8,6 +9,10 @@ it.each([
   ['0 0-23/1 * * *', 'Europe/Berlin', '2024-10-26T23:30Z', ['2024-10-27T00:00Z', '2024-10-27T01:00Z']],
   ['30 23 * * *', 'America/Nuuk', '2024-03-30T12:00Z', ['2024-03-31T01:00Z', '2024-04-01T00:30Z']],
   ['*/30 2 * * *', 'Europe/Berlin', '2024-10-27T00:15Z', ['2024-10-27T00:30Z', '2024-10-27T01:00Z']],
+  // The repeated hour precedes the next wall time, which is in a missing hour or does not exist.
+  ['*/30 2 25-31 3,10 +SUN', 'Europe/Berlin', '2024-10-27T00:45Z', ['2024-10-27T01:00Z', '2024-10-27T01:30Z']],
+  ['0 */30 2 27 10 * 2024', 'Europe/Berlin', '2024-10-27T00:45Z', ['2024-10-27T01:00Z', '2024-10-27T01:30Z']],
+  ['*/30 2,3 31 3 *', 'Europe/Berlin', '2024-01-01T00:00Z', ['2024-03-31T01:00Z', '2024-03-31T01:30Z']],
   ['0,30 2 * * *', 'Europe/Berlin', '2024-03-31T00:00Z', ['2024-03-31T01:00Z', '2024-04-01T00:00Z']],
   ['30 2 * * *', 'Europe/Berlin', '2024-10-27T01:00Z', ['2024-10-28T01:30Z', '2024-10-29T01:30Z']],
   ['0 * * * *', 'Asia/Kolkata', '2024-01-01T00:00Z', ['2024-01-01T00:30Z', '2024-01-01T01:30Z']],
@@ -18,6 +23,15 @@ it.each([
   const timetable = new Timetable({ cron, timeZone });
   const firstMs = timetable.after(Date.parse(from));
   expect([firstMs, timetable.after(firstMs!)]).toEqual(times.map((time) => Date.parse(time)));
+});
+
+it('an interval skips a missing hour in one step', () => {
+  const skipped = new Timetable({ cron: '* * 2 25-31 3 +SUN', timeZone: 'Europe/Berlin' });
+  const search = vi.spyOn(ParsedCron.prototype, 'wallTimeAfter');
+  expect(skipped.after(Date.parse('2990'))).toBeNull();
+  // One search for each of the ten years that remain, and one that finds none.
+  expect(search).toHaveBeenCalledTimes(11);
+  search.mockRestore();
 });
 
 it('an expression whose years are over has no time', () => {

@@ -2,7 +2,7 @@ import { badArguments, show } from '../../base/options/validate.js';
 import { BoundedCache } from './bounded-cache.js';
 import type { Expression } from './job-record.js';
 import { parseCron, type ParsedCron } from './parsed-cron.js';
-import { firstReaching, isNearClockChange, isTimeZone, wallTimeAt } from './wall-clock.js';
+import { DAY_MS, firstReaching, isNearClockChange, isTimeZone, nextClockChange, wallTimeAt } from './wall-clock.js';
 
 const EXAMPLE = "Pass minute, hour, day, month and weekday, such as '0 3 * * *'. Seconds may come first";
 const LENGTH_MAX = 1_000;
@@ -80,7 +80,7 @@ export class Timetable {
     const next = (wallMs: number): number | null => this.#cron.wallTimeAfter(wallMs);
     const zone = this.#timeZone;
     if (zone === 'UTC') return next(ms);
-    if (this.#cron.isInterval) return this.#cron.timeAfter(ms, zone);
+    if (this.#cron.isInterval) return this.#intervalAfter(ms);
     // croner loses or repeats some fixed times in a zone, so these are searched as wall times.
     // In an hour that is repeated, the remaining wall times have been reached before.
     for (let wallMs = next(wallTimeAt(ms, zone)); wallMs !== null; wallMs = next(wallMs)) {
@@ -88,6 +88,25 @@ export class Timetable {
       if (reachedMs > ms) return reachedMs;
     }
     return null;
+  }
+
+  /**
+   * The next moment at which the zone's clocks match. croner's own search tries each match in a
+   * missing hour, which takes minutes if all matches until the year 3000 are in one.
+   */
+  #intervalAfter(ms: number): number | null {
+    const zone = this.#timeZone;
+    for (let fromMs = ms + 1_000; ;) {
+      const fromWallMs = wallTimeAt(fromMs, zone);
+      const wallMs = this.#cron.wallTimeAfter(fromWallMs - 1_000);
+      const matchMs = wallMs === null ? Infinity : fromMs + wallMs - fromWallMs;
+      if (matchMs - fromMs <= DAY_MS && wallTimeAt(matchMs, zone) === wallMs) return matchMs;
+      // Clocks that go back show earlier wall times again, so the search restarts at a change.
+      const changeMs = nextClockChange(fromMs, zone);
+      if (changeMs !== undefined) fromMs = changeMs;
+      else if (wallMs === null) return null;
+      else fromMs = Math.max(fromMs + DAY_MS, firstReaching(wallMs, zone));
+    }
   }
 
   /**

@@ -3,7 +3,7 @@ import { CronDate } from 'croner';
 import { BoundedCache } from './bounded-cache.js';
 
 /** More than any offset from UTC, and less than half of the time between two clock changes. */
-const DAY_MS = 86_400_000;
+export const DAY_MS = 86_400_000;
 
 /** Offsets by day and zone, because `Intl` is slow. It holds more than a month of every zone. */
 const midnightOffsets = new BoundedCache<number>(20_000);
@@ -33,12 +33,26 @@ export function isNearClockChange(wallMs: number, timeZone: string): boolean {
 /** The first moment at which the zone's clocks show a wall time, or jump over it. */
 export function firstReaching(wallMs: number, timeZone: string): number {
   const candidates = [wallMs - DAY_MS, wallMs + DAY_MS].map((ms) => wallMs - (wallTimeAt(ms, timeZone) - ms));
-  let [earlyMs, lateMs] = [Math.min(...candidates), Math.max(...candidates)];
+  const [earlyMs, lateMs] = [Math.min(...candidates), Math.max(...candidates)];
   if (earlyMs === lateMs || wallTimeAt(earlyMs, timeZone) === wallMs) return earlyMs;
   if (wallTimeAt(lateMs, timeZone) === wallMs) return lateMs;
-  while (lateMs - earlyMs > 1) {
-    const middleMs = Math.floor((earlyMs + lateMs) / 2);
-    if (wallTimeAt(middleMs, timeZone) >= wallMs) lateMs = middleMs;
+  return clockChangeBetween(earlyMs, lateMs, timeZone) ?? lateMs;
+}
+
+/** The moment at which the zone's clocks change, if that is within a day after `ms`. */
+export function nextClockChange(ms: number, timeZone: string): number | undefined {
+  return clockChangeBetween(ms, ms + DAY_MS, timeZone);
+}
+
+/** The first moment with another offset than `fromMs`. Both limits must be whole seconds. */
+function clockChangeBetween(fromMs: number, untilMs: number, timeZone: string): number | undefined {
+  const offsetMs = wallTimeAt(fromMs, timeZone) - fromMs;
+  const hasChanged = (ms: number): boolean => wallTimeAt(ms, timeZone) - ms !== offsetMs;
+  if (!hasChanged(untilMs)) return undefined;
+  let [earlyMs, lateMs] = [fromMs, untilMs];
+  while (lateMs - earlyMs > 1_000) {
+    const middleMs = earlyMs + Math.floor((lateMs - earlyMs) / 2_000) * 1_000;
+    if (hasChanged(middleMs)) lateMs = middleMs;
     else earlyMs = middleMs;
   }
   return lateMs;
