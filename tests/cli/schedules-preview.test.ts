@@ -34,6 +34,7 @@ test.each([
   [['--count', '3'], 'takes one expression'],
   [['@daily', '--time-zone', 'Berlin'], 'Unknown time zone'],
   [['@daily', '--after', '09:30'], 'invalid time'],
+  [['@daily', '--after', '2027-03-27'], 'Pass a date, a time and Z or an offset'],
   [['@daily', '--check'], '--check does not apply'],
 ])('refuses %j', async (words, message) => {
   const { code, stderr } = await preview(...words);

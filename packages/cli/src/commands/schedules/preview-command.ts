@@ -40,7 +40,8 @@ export const previewCommand: CommandSpec = defineCommand({
     const [other] = Object.keys(others);
     if (other !== undefined) throw new UsageError(`--${other} does not apply to an expression`, 'Remove it.');
     const timeZone = givenZone ?? 'UTC';
-    const { times, warnings } = previewSchedule({ cron, timeZone, count: count ?? COUNT, after: parseTime(after) });
+    const from = parseTime(after, 'Pass a date, a time and Z or an offset, such as 2027-03-27T12:00:00Z.');
+    const { times, warnings } = previewSchedule({ cron, timeZone, count: count ?? COUNT, after: from });
     const { output } = context;
     const fields = { command: COMMAND, cron, timeZone, times: times.map((time) => time.toISOString()), warnings };
     output.answer(fields, () =>

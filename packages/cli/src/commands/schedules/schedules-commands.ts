@@ -125,14 +125,14 @@ export async function showJobNamedLike(
 }
 
 /** Parses a scheduled time as `schedules NAME` shows it. */
-export function parseTime(time: string | undefined): Date | undefined {
+export function parseTime(
+  time: string | undefined,
+  hint = 'Copy one from `schedules NAME`, such as 2026-01-31T03:00:00Z.',
+): Date | undefined {
   if (time === undefined) return undefined;
   // Without a zone, the time would be a local one, while all that are shown are in UTC.
   if (/T.*(Z|[+-]\d\d:\d\d)$/.test(time) && Date.parse(time) >= 0) return new Date(time);
-  throw new UsageError(
-    `invalid time: ${showName(time)}`,
-    'Copy one from `schedules NAME`, such as 2026-01-31T03:00:00Z.',
-  );
+  throw new UsageError(`invalid time: ${showName(time)}`, hint);
 }
 
 function call(method: 'pause' | 'resume' | 'remove', describe: (name: string) => string): Action {
