@@ -8,7 +8,7 @@ import type { Drain } from '../engine/work/drain.js';
 import type { DeferredClose } from './session/deferred-close.js';
 
 /** The release of this package. A patch release must not change {@link Internals}. */
-export const RELEASE = '0.12';
+export const RELEASE = '0.13';
 
 /**
  * The key of {@link Internals} on a client, a session or a transaction. The symbols are registered,
