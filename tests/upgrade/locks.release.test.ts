@@ -16,6 +16,7 @@ import {
   RELEASE_0_9,
   RELEASE_0_10,
   RELEASE_0_11,
+  RELEASE_0_12,
 } from './release-source.js';
 
 const TIMEOUT_MS = 600_000;
@@ -33,6 +34,7 @@ describe
     RELEASE_0_9,
     RELEASE_0_10,
     RELEASE_0_11,
+    RELEASE_0_12,
   ])('clients of release $name and of this release', (release) => {
   let last: BuiltRelease;
   let now: ServerProgram;

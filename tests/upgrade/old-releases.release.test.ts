@@ -19,6 +19,7 @@ import {
   RELEASE_0_9,
   RELEASE_0_10,
   RELEASE_0_11,
+  RELEASE_0_12,
   type Release,
 } from './release-source.js';
 
@@ -34,6 +35,7 @@ const RELEASES = [
   RELEASE_0_9,
   RELEASE_0_10,
   RELEASE_0_11,
+  RELEASE_0_12,
 ];
 
 async function build(release: Release): Promise<BuiltRelease> {

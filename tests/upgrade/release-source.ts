@@ -32,7 +32,7 @@ export const RELEASE_0_12: Release = { name: '0.12', commit: '88cd2b81' };
  *
  * @alias
  */
-export const PREVIOUS_RELEASE = RELEASE_0_11;
+export const PREVIOUS_RELEASE = RELEASE_0_12;
 
 /** Whether the repository has a commit. A shallow clone lacks old ones. */
 export function isInHistory(commit: string): boolean {
