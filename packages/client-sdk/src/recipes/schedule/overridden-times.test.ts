@@ -76,7 +76,7 @@ class Job {
 
   serve(): this {
     const { instances, nowMs, pausedAt, pauses, requestedAt } = this;
-    const stat = { mtime: this.#mtime } as Stat;
+    const stat = { ctime: DAY_START_MS, mtime: this.#mtime } as Stat;
     const situation = { stat, instances, nowMs, localMs: nowMs, pausedAt, pauseId: undefined, pauses, requestedAt };
     const { record, wakeAt, isOnHold } = plan(this.record, situation, POLICY);
     const hasCommands = isOnHold !== true && pauses.length > 0;
@@ -167,6 +167,15 @@ describe("a service's time, when a newer instance with another expression has le
   it('is recorded between the times that both expressions have', () => {
     const job = overridden('00:01', utc('*/20 * * * *'), utc('*/5 * * * *')).until('00:31').leave().serve();
     expect(job.summary).toEqual(['00:05 00:15 missed', '00:20 succeeded', '00:25 missed', '00:30 succeeded']);
+  });
+
+  it('is not recorded from before the job began, if a clock that was far behind has dated its instance', () => {
+    const job = new Job(TOKYO).until('01:00');
+    job.nowMs -= 300 * 86_400_000;
+    job.join(DAILY).join(TOKYO);
+    job.nowMs = at('01:00');
+    job.serve().leave().serve();
+    expect([job.record.cron, job.record.timeZone, job.summary]).toEqual([DAILY.cron, 'UTC', []]);
   });
 
   it('does not run if it was in a pause, although the pause has left no trace', () => {

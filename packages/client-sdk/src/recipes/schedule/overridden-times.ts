@@ -45,7 +45,8 @@ export function recoverTimes(
 
   let { runs } = record;
   // If the clock has gone back, the other expression has applied before its instance's `ctime`.
-  let afterMs = Math.max(ctime, since - CLOCK_STEP_MS_MAX);
+  // If it was far behind, both can be from before the job existed.
+  let afterMs = Math.max(ctime, since - CLOCK_STEP_MS_MAX, stat.ctime);
   for (const { from, until } of [...taken, { from: Infinity, until: Infinity }]) {
     const endMs = Math.min(from, plannedAt);
     const firstMs = afterMs < endMs ? (times.after(afterMs) ?? Infinity) : Infinity;
