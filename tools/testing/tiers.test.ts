@@ -17,7 +17,7 @@ it.each([
 
 it.each([
   ['tests/sdk/contract/busy-client.test.ts', ['quick+slow']],
-  ['tests/sdk/contract/contract.test.ts', ['quick', 'quick+slow']],
+  ['tests/sdk/contract/contract.test.ts', ['quick', 'quick+slow', 'nightly']],
   ['packages/wire/src/utf8.test.ts', ['quick', 'quick+slow', 'nightly']],
   ['packages/consensus/src/memory/memory-log-store.test.ts', ['quick+slow', 'nightly']],
   ['tests/upgrade/upgrade.test.ts', ['ci']],
