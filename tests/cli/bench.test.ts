@@ -24,7 +24,9 @@ test('`bench` reports throughput and latency for each kind of call, and cleans u
   for (const figures of [writes, reads]) {
     const { count, perSecond, p50Ms, p99Ms, p999Ms, maxMs, errors } = figures;
     expect(errors).toEqual({});
-    expect(perSecond! * (result as unknown as { seconds: number }).seconds).toBeCloseTo(count!, -1);
+    // The duration is rounded to a millisecond.
+    const { seconds } = result as unknown as { seconds: number };
+    expect(Math.abs(perSecond! * seconds - count!)).toBeLessThan(perSecond! * 0.000_5 + 1);
     expect([p50Ms, p99Ms, p999Ms, maxMs]).toEqual([p50Ms!, p99Ms!, p999Ms!, maxMs!].sort((a, b) => a - b));
   }
   expect(await traces(client)).toEqual([]);

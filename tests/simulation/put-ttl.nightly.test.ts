@@ -27,8 +27,10 @@ const heartbeats: Scenario = async (sim) => {
     }
   });
   await sim.faults(FAULTS_MS);
-  isOver = true;
+  // The faults can leave the cluster without a quorum for nearly all of that time.
   await sim.cluster.whenServing();
+  await sim.sleep(10_000);
+  isOver = true;
   await sim.sleep(30_000);
   assert.deepEqual(faults, []);
   assert.ok(renewals > 0, 'no put has renewed the znode');
