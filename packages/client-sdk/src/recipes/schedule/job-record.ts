@@ -47,7 +47,7 @@ export interface OpenRun extends RunRecord {
   /** The fencing token of the attempt, until its end is recorded. */
   readonly token?: string | undefined;
   /**
-   * Equals `token` if the attempt's instance can be told to cancel it. A flag would not do, because
+   * Equals `token` if the attempt's instance supports cancellation. A flag would not do, because
    * an instance of 0.12 or earlier keeps the field when it starts the next attempt.
    */
   readonly cancellableToken?: string | undefined;

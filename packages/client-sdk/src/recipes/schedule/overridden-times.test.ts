@@ -20,7 +20,7 @@ const utc = (cron: string): Expression => ({ cron, timeZone: 'UTC' });
 const DAILY = utc('0 3 * * *');
 const TOKYO = { ...DAILY, timeZone: 'Asia/Tokyo' };
 
-/** A job's znodes, and a runner that applies the plan when it is told to. */
+/** A job's znodes, and a runner that applies the plan on request. */
 class Job {
   readonly instances: JobInstance[] = [];
   /** The times of all first attempts, except for manual ones. */

@@ -10,7 +10,7 @@ const LIMIT_REUSE_MS = 1_000;
 
 /**
  * Who may keep a connection, given its descriptor: any client, a client whose owner has few
- * connections, or no client. The last may still be a peer or a probe, or be told why it is refused.
+ * connections, or no client. The last may still be a peer or a probe, or get an error response.
  */
 export type DescriptorUse = 'anyClient' | 'smallOwner' | 'noClient';
 
