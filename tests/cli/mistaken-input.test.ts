@@ -72,6 +72,15 @@ describe.skipIf(process.platform !== 'linux')('standard input', () => {
     expect((await sh(script)).stderr).toMatch(/^zkl-server: CONFIGURATION: port = "x"/);
   });
 
+  test.for([
+    ['is reported below a distant ancestor', `sh -c "cat lines | $Z get /flag; :"; :`, /is not read/],
+    ['may be shared with a near ancestor', 'cat lines | $Z get /flag; :', /^$/],
+  ] as const)('%s that cannot be examined', async ([, script, stderr]) => {
+    const ancestor = `for (let n = 0; n < 1100; n++) fs.openSync("lines");
+      child_process.execSync(process.argv[1], { stdio: "inherit" });`;
+    expect((await sh(`export Z; "${process.execPath}" -e '${ancestor}' '${script}'`)).stderr).toMatch(stderr);
+  });
+
   test('from child_process gets a note only if it has data', async () => {
     const { command, args, options } = program();
     expect((await promisify(execFile)(command, [...args, 'get', '/flag'], options)).stderr).toBe('');

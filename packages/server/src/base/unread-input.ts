@@ -6,8 +6,13 @@
 import { fstatSync, readdirSync, readFileSync, readlinkSync, readSync } from 'node:fs';
 import { Socket } from 'node:net';
 
-/** An ancestor with more open files is assumed to share standard input. */
+/** An ancestor with more open files is not examined. */
 const ANCESTOR_FILES_MAX = 1_024;
+/**
+ * The parent and the grandparent are assumed to share standard input if they cannot be examined.
+ * Above them, such a process is usual, like `sudo` or a container's init, and ends the search.
+ */
+const NEAR_ANCESTORS = 2;
 /** Opening such a path leaves the offset of a redirected file at 0, although the file is read. */
 const INPUT_PATH = /\/dev\/stdin|\/fd\/0/;
 
@@ -33,7 +38,7 @@ export function unreadInput(words: readonly string[]): UnreadInput {
     if (stats.isCharacterDevice() || stats.isDirectory()) return 'none';
     return isOwnPipe() ? readOneByte(stats.isFIFO()) : 'unknown';
   } catch {
-    // Only Linux has these files in /proc, and it hides those of other users.
+    // Only Linux has these files in /proc.
     return 'unknown';
   }
 }
@@ -53,15 +58,32 @@ function isOwnPipe(): boolean {
   const { parent, session } = relativesOf('self');
   // Any process can open a named pipe. An orphan's new parent says nothing about its input.
   if (!/^(?:pipe|socket):/.test(pipe) || parent <= 1 || relativesOf(parent).session !== session) return false;
-  for (let pid = parent; pid > 0;) {
-    const ancestor = relativesOf(pid);
-    if (ancestor.session !== session) break;
-    const files = readdirSync(`/proc/${pid}/fd`);
-    if (files.length > ANCESTOR_FILES_MAX || files.some((fd) => targetOf(`/proc/${pid}/fd/${fd}`) === pipe))
-      return false;
+  for (let pid = parent, generation = 1; pid > 0; generation++) {
+    const ancestor = examine(pid, session);
+    if (ancestor === 'other session') break;
+    if (ancestor === 'unknown') return generation > NEAR_ANCESTORS;
+    if (ancestor.files.includes(pipe)) return false;
     pid = ancestor.parent;
   }
   return true;
+}
+
+interface Ancestor {
+  readonly parent: number;
+  readonly files: readonly (string | undefined)[];
+}
+
+function examine(pid: number, ownSession: number): Ancestor | 'other session' | 'unknown' {
+  try {
+    const { parent, session } = relativesOf(pid);
+    if (session !== ownSession) return 'other session';
+    const descriptors = readdirSync(`/proc/${pid}/fd`);
+    if (descriptors.length > ANCESTOR_FILES_MAX) return 'unknown';
+    return { parent, files: descriptors.map((fd) => targetOf(`/proc/${pid}/fd/${fd}`)) };
+  } catch {
+    // Linux hides the files of another user's process.
+    return 'unknown';
+  }
 }
 
 function relativesOf(pid: number | 'self'): { readonly parent: number; readonly session: number } {
