@@ -292,22 +292,20 @@ describe('while the backlog grows', () => {
     expect(isDone()).toBe(false);
   });
 
-  it("a follower's client waits for the follower's watchers, once the write is applied there", async () => {
+  it("a follower's client does not wait for the follower's watchers", async () => {
     await congest();
     server.become('following');
     const forwarded: [Uint8Array, (reply: ForwardReply) => void][] = [];
     server.replica.transport.forward = (_to, operation, done) => void forwarded.push([operation, done]);
-    for (const [path, turns] of [
-      ['/other', 0],
-      ['/w', 4],
-    ] as const) {
-      const isDone = writers['a stream'](set(path));
+    for (const write of [writers['a stream'], writers['a unary call']]) {
+      const isDone = write(set('/w'));
       await received();
       const [operation, done] = forwarded.pop()!;
       const { epoch, counter } = server.replica.state.appliedZxid;
       done({ kind: 'result', result: encodeResult({ kind: 'deleted', zxid: { epoch, counter: counter + 1 } }) });
       server.apply(operation);
-      expect(await turnsUntil(isDone)).toBe(turns);
+      expect(await turnsUntil(isDone)).toBe(0);
+      expect(server.coordination.streams.delivery.isCongested).toBe(true);
     }
   });
 

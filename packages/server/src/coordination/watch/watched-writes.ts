@@ -30,8 +30,8 @@ interface Usage {
 const SENT_BYTES_FACTOR = 128;
 
 /**
- * Makes the writers that cause a backlog of watch events wait for it, and nobody else. While this
- * server's delivery queue is congested, the response to a write with many watchers waits until the
+ * Makes the writers that cause a backlog of watch events wait for it, and nobody else. While the
+ * leader's delivery queue is congested, the response to a write with many watchers waits until the
  * clients in that queue were served. A client that does not read is not among them.
  *
  * The response waits, and not the proposal, because only the applied write shows who watches it.
