@@ -48,6 +48,7 @@ describe.skipIf(process.platform !== 'linux')('standard input', () => {
   test.for([
     ['$Z create /file < lines', 'so the data is null'],
     ['cat lines | $Z create -s /pipe- --json', 'so the data is null'],
+    ['cat lines | { $Z create /shared; :; }', 'so the data is null'],
     ['cat lines | $Z put /flag x', 'not read by this `put`. To read it, pass --from-file -'],
     ['$Z watch /flag --count 1 --from 0:0 -- cat < lines', 'not read by this `watch`'],
   ])('is reported as unread in `%s`', { tags: 'slow' }, async ([script, note]) => {
@@ -59,6 +60,7 @@ describe.skipIf(process.platform !== 'linux')('standard input', () => {
   test.for([
     'while read name; do $Z create /loop-$name >/dev/null; echo $name; done < lines',
     'cat lines | while read name; do $Z get /flag >/dev/null; echo $name; done',
+    'cat lines | while read name; do $Z create /json-$name --json >/dev/null; echo $name; done',
     // The parent of zkl is wc, which does not have the loop's input.
     `cat lines | Z="$Z" bash -c 'while read name; do wc < <($Z get /flag) >/dev/null; echo $name; done'`,
     'cat lines | $Z lock /lock --quiet -- cat',
@@ -83,7 +85,8 @@ describe.skipIf(process.platform !== 'linux')('standard input', () => {
 
   test('from child_process gets a note only if it has data', async () => {
     const { command, args, options } = program();
-    expect((await promisify(execFile)(command, [...args, 'get', '/flag'], options)).stderr).toBe('');
+    for (const words of ['get /flag', 'create /empty'])
+      expect((await promisify(execFile)(command, [...args, ...words.split(' ')], options)).stderr).toBe('');
     expect((await zkl(['--endpoints', endpoints, 'get', '/flag'], { stdin: 'a' })).stderr).toContain('is not read');
   });
 });

@@ -16,13 +16,15 @@ export async function notingUnreadInput(
   say: (note: string) => void,
   run: () => Promise<number>,
 ): Promise<number> {
-  const { spec, args, options } = invocation;
+  const { spec, args, options, globals } = invocation;
   const use = spec.input?.(args, options);
   const files = filesOf(invocation, access);
   if (use === 'read' || files.includes('-')) return run();
+  // Input that is only inherited must not break `--json 2>&1 | jq`.
+  const notesUnknown = use === 'expected' && globals.json !== true;
   const check = (): void => {
     const input = unreadInput(files);
-    if (input === 'data' || (input === 'unknown' && use === 'expected')) say(noteOf(spec, use === 'expected'));
+    if (input === 'data' || (input === 'unknown' && notesUnknown)) say(noteOf(spec, use === 'expected'));
   };
   if (files.length > 0) return run().finally(check);
   check();

@@ -110,6 +110,6 @@ function readOneByte(isPipe: boolean): UnreadInput {
     return readSync(0, Buffer.alloc(1)) > 0 ? 'data' : 'none';
   } catch {
     // A pipe's writer may only be slow. `child_process` gives every child an idle socket.
-    return isPipe ? 'data' : 'unknown';
+    return isPipe ? 'data' : 'none';
   }
 }
