@@ -22,6 +22,8 @@ export interface Hooks {
   /** Aborting it interrupts the command, as Ctrl-C does. */
   readonly abort?: AbortController;
   readonly tokenFile?: string;
+  /** Whether standard output counts as a terminal. */
+  readonly isTerminal?: boolean;
   /** Runs the command as in an interactive shell, and answers its question. */
   readonly ask?: () => Promise<string>;
 }
@@ -40,7 +42,7 @@ export async function runInProcess(endpoints: string, words: readonly string[], 
       },
     });
   const parsed = parseInvocation(commandTable, words, { where: 'oneShot', version: '', colors: false }) as Invocation;
-  const streams = { out: stream('stdout'), error: stream('stderr') };
+  const streams = { out: Object.assign(stream('stdout'), { isTTY: hooks.isTerminal }), error: stream('stderr') };
   const output = new Output({ json: parsed.globals.json === true, colors: false, streams });
   const flags = { endpoints, timeout: PATIENCE_MS, tokenFile: hooks.tokenFile };
   await using connection = new Connection(toSettings(flags, {}));

@@ -62,6 +62,17 @@ test('--by takes back a mistake behind a busy counter, and can be repeated', asy
   expect(await site.run(['undo', root, ...words])).toMatchObject({ code: 0, stdout: containing('up to date') });
 });
 
+test('`history -R` has a column for the client only on a terminal', async () => {
+  const { root } = await mistake(0);
+  const columns = async (isTerminal: boolean) => {
+    const { stdout } = await site.run(['history', root, '-R', '--limit', '1'], { isTerminal });
+    return stdout.split('\n')[0]!.split(/ +/).slice(3);
+  };
+  const change = ['-', 'set', `${root}/c`, '"good"'];
+  expect(await columns(false)).toEqual(change);
+  expect(await columns(true)).toEqual(['client', containing('0x'), ...change]);
+});
+
 test('the command that reverses --by leaves the other clients alone too', async () => {
   const { root, beat } = await mistake();
   const { stderr } = await site.run(['undo', root, ...listed((await site.run(['history', root, '-R'])).stderr)]);

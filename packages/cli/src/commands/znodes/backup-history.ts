@@ -139,11 +139,13 @@ export function showChange(
   const time = new Date(timeMs).toISOString();
   const value = change === 'deleted' || hideValues === true ? undefined : jsonValue(data);
   const author = id === 0n ? null : hexZxid(id);
+  // Scripts select the columns by their position, and match the path or the value at the end.
+  const client = author !== null && output.isTerminal ? `  client ${author}` : '';
   output.verbatim(
     { command: 'history', path, at: hexZxid(at), time, caller: caller || null, author, change, ...value },
     () =>
       [
-        style.quiet(`${formatZxid(at)}  ${time}${author === null ? '' : `  client ${author}`}`),
+        style.quiet(`${formatZxid(at)}  ${time}${client}`),
         showName(caller) || '-',
         `${change} ${showName(path)}`,
         ...(value ? [style.value(showValue(data))] : []),

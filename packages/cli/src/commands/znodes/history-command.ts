@@ -40,7 +40,8 @@ export const historyCommand: CommandSpec = defineCommand({
     'write had no name in the policy, or if you lack the right observe. Servers keep the last ' +
     '100,000 changes of the whole tree, up to 64 MiB, in memory only, and the last line shows how ' +
     'far back that reaches. Locks do not displace the latest writes to persistent znodes. ' +
-    '-R, --since and --from list changes instead, oldest first, each with its client, as `undo --by` takes it. --from replays the log in a ' +
+    '-R, --since and --from list changes instead, oldest first. On a terminal and with --json, each has ' +
+    'its client, as `undo --by` takes it. --from replays the log in a ' +
     'directory, and begins with the versions that were current at --since. That needs no server, but about as much memory as one. `get --at` reads one ' +
     'version in full, `set --from-zxid` restores it, and `undo` a whole subtree.',
   examples: [
