@@ -15,6 +15,8 @@ import { changedList, newestList } from '../cluster/member-list.js';
 const FOLLOW_UP_TIMEOUT_MS = 2_000;
 /** Time for a slow disk to be measured. It is above the 400 ms for which an overview is reused. */
 const DISK_WAIT_MS = 500;
+/** Releases up to 0.12 never report on their data directory. */
+const WITHOUT_DIRECTORY_CHECK = /^0\.(?:\d|1[0-2])\./;
 
 export interface ReadStatusOptions {
   readonly signal: AbortSignal;
@@ -120,9 +122,9 @@ async function withLateReports(
   { reports }: FullOverview,
   { signal, asksAgain }: ReadStatusOptions,
 ): Promise<FullOverview['reports']> {
-  const asked = statuses.map(async ({ serverId, address, serving }) => {
+  const asked = statuses.map(async ({ serverId, address, serving, version }) => {
     const first = reports.find((report) => report.serverId === serverId);
-    if (first !== undefined && !isUnmeasured(first)) return [];
+    if (first !== undefined && !isUnmeasured(first, version)) return [];
     if (asksAgain !== 'all' && !(asksAgain === 'serving' && serving && first === undefined)) return [];
     if (first !== undefined) await delay(DISK_WAIT_MS, undefined, { signal }).catch(() => undefined);
     const own = await readOverview(client, { signal, address, timeoutMs: FOLLOW_UP_TIMEOUT_MS }).catch(() => undefined);
@@ -132,9 +134,11 @@ async function withLateReports(
   return [...new Map([...reports, ...late].map((report) => [report.serverId, report])).values()];
 }
 
-function isUnmeasured({ diagnostics }: FullOverview['reports'][number]): boolean {
+/** Whether a later report of a server with this version may say more about its disk. */
+export function isUnmeasured({ diagnostics }: FullOverview['reports'][number], version: string): boolean {
   if (diagnostics === undefined || diagnostics.directoryFault) return false;
-  return diagnostics.diskSizeBytes === 0 || diagnostics.directoryFault === undefined;
+  if (diagnostics.diskSizeBytes === 0) return true;
+  return diagnostics.directoryFault === undefined && !WITHOUT_DIRECTORY_CHECK.test(version);
 }
 
 function duplicateIdsOf(rows: readonly ServerRow[]): NonNullable<ClusterFacts['duplicateIds']> {
