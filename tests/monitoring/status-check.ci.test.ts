@@ -63,7 +63,7 @@ it('`status` keeps problems out of a pipe, unless it has --check', { tags: 'slow
   const linesWith = (text: string | RegExp) => plain.stdout.split('\n').filter((line) => line.match(text));
   expect(linesWith(/^server /)).toEqual([expect.stringContaining('2 of 3 servers are serving')]);
   expect(linesWith(cluster.endpoints[2]!)).toEqual([expect.stringContaining('no answer')]);
-  expect(linesWith(/./).at(-1)).toContain('the digests of both servers are equal');
+  expect(linesWith(/./).at(-1)).toContain('the digests of all 2 servers are equal');
   expect([plain.code, plain.stderr]).toEqual([0, expect.stringContaining('ZklServerAway')]);
   expect([check.stdout, check.stderr]).toEqual([expect.stringContaining('ZklServerAway'), '']);
 });

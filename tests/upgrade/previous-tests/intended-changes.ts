@@ -50,11 +50,6 @@ export const INTENDED_CHANGES: readonly IntendedChange[] = [
     reason: '`zkl status` has two new problems, which the earlier manual does not describe.',
   })),
   {
-    file: 'tests/monitoring/status-check.ci.test.ts',
-    test: '`status` keeps problems out of a pipe, unless it has --check',
-    reason: 'The summary says "both servers" instead of "all 2 servers".',
-  },
-  {
     file: 'tests/sdk/arguments.test.ts',
     test: 'lists every public function that has a parameter',
     reason: NEW_CALLS,

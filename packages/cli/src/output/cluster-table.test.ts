@@ -68,7 +68,7 @@ describe('servers with data of different histories', () => {
     expect(text).toContain('server 3 leads in epoch 12; 2 of 3 servers are serving, quorum is 2');
     expect(text).toContain('server 1 leads in epoch 12; 1 of 3 servers are serving, quorum is 2');
     // Neither are their digests, which would differ.
-    expect(text).toContain('the digests of both servers are equal');
+    expect(text).toContain('the digests of all 2 servers are equal');
     expect(text).not.toContain('all 3');
     expect(jsonServer(mixed[0]!, mixed)).toMatchObject({ history: '9f0c' });
     expect(

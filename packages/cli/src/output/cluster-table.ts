@@ -256,8 +256,8 @@ function summary(size: number, rows: readonly ServerRow[], isOnly: boolean): Not
   const comparison = compareDigests(statuses);
   if (comparison && statuses.length > 1) {
     const at = `at zxid ${formatZxid(comparison.zxid)}`;
-    const servers = statuses.length === 2 ? 'both servers' : `all ${statuses.length} servers`;
-    if (comparison.equal) lines.push([`the digests of ${servers} are equal ${at}: they hold the same state`, 'good']);
+    if (comparison.equal)
+      lines.push([`the digests of all ${statuses.length} servers are equal ${at}: they hold the same state`, 'good']);
     else
       lines.push([
         `THE DIGESTS DIFFER ${at}: the states of the servers have diverged; keep the data directories and report a bug`,
