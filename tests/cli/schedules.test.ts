@@ -120,6 +120,7 @@ test('cancel needs the grant write, and succeeds only when the run has ended', {
   await until(async () => (await client.exists(`${path}/cancel`))!.mzxid > mzxid);
   end.abort();
   expect(await cancelling).toMatchObject({ code: 0, stdout: expect.stringMatching(/^cancelled the run/) as unknown });
+  expect((await cancelling).stdout).toMatch(new RegExp(`schedules retry cancel \\S+Z --path ${path}\\b`));
   expect((await command('reader')).stdout).toContain('cancelled (manual)');
   expectAudit({ caller: 'app', path: `${path}/cancel`, code: 'OK' });
   await job.close();

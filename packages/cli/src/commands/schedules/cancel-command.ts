@@ -1,5 +1,6 @@
 import { isZklError, TimeoutError } from '@zkl/client-sdk';
 import type { JobRun } from '@zkl/client-sdk/recipes/schedule';
+import { commandLine } from '../../framework/command-line.js';
 import { type CommandSpec, defineCommand } from '../../framework/command.js';
 import type { Context } from '../../framework/context.js';
 import { showName } from '../../output/bytes.js';
@@ -29,7 +30,7 @@ export const cancelCommand: CommandSpec = defineCommand({
     const run = await cancel(context, name, parseTime(time), options.path);
     const { scheduledAt, outcome, isCancelled } = run;
     const fields = { command: COMMAND, name, scheduledAt: scheduledAt.toISOString(), outcome, isCancelled };
-    context.output.answer(fields, () => describe(name, run));
+    context.output.answer(fields, () => describe(context, name, run, options.path));
     return EXIT_OK;
   },
 });
@@ -56,10 +57,16 @@ async function cancel(
   }
 }
 
-function describe(name: string, { scheduledAt, outcome, isCancelled }: JobRun): string {
+function describe(
+  context: Context,
+  name: string,
+  { scheduledAt, outcome, isCancelled }: JobRun,
+  path?: string,
+): string {
   const time = showTime(scheduledAt);
+  const retry = ['schedules', 'retry', name, time, ...(path === undefined ? [] : ['--path', path])];
   const run = `the run of ${showName(name)} for ${time}`;
   return isCancelled
-    ? `cancelled ${run}: it has ended. To repeat it, use \`schedules retry NAME ${time}\`.`
+    ? `cancelled ${run}: it has ended. To repeat it, use ${commandLine(context, retry)}.`
     : `${run} ${outcome} before it could be stopped`;
 }
