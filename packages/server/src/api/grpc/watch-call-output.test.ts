@@ -25,7 +25,11 @@ function waitingCalls(count: number, limits: Partial<DeliveryLimits>, transport:
   const calls = Array.from({ length: count }, () => {
     const writes: Uint8Array[] = [];
     const rpc = { writable: true, send: (frame: Uint8Array) => writes.push(frame), ...transport };
-    const output = new WatchCallOutput(rpc as RpcStream, delivery, { onWritable: () => undefined, leaderId: () => 1 });
+    const output = new WatchCallOutput(rpc as RpcStream, delivery, {
+      onWritable: () => undefined,
+      leaderId: () => 1,
+      pacesWriters: () => true,
+    });
     return { writes, output };
   });
   let position = 0;

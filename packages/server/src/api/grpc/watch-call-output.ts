@@ -23,6 +23,8 @@ export interface WatchCall {
   /** The output was full and has been sent. */
   onWritable(): void;
   leaderId(): number;
+  /** Whether this server slows down the writers that cause a backlog, as only the leader does. */
+  pacesWriters(): boolean;
 }
 
 /** Sends the output of one `WatchService.Watch` call, in turns of the server's `DeliveryQueue`. */
@@ -109,8 +111,11 @@ export class WatchCallOutput implements WatchSink {
         if ('body' in part) {
           sendFrames(rpc, frames);
           frames = [];
-          sendBatch(rpc, part, []);
-          costBytes += part.body.byteLength * sendCost;
+          // A long pass of the queue would only delay a follower's acks, until it lags too far to
+          // serve. So there, a transport that is slower than gRPC keeps its own backlog.
+          const isCharged = this.#call.pacesWriters();
+          sendBatch(rpc, part, [], isCharged);
+          costBytes += part.body.byteLength * (isCharged ? sendCost : 1);
         } else {
           frames.push(part);
           costBytes += (RUN_BYTES + part.byteLength) * sendCost;

@@ -30,7 +30,7 @@ function start(limits: Partial<DeliveryLimits> = {}, withSnapshot = false) {
       send: (frames: Uint8Array) => received.push(...messagesOf(frames)),
       end: () => received.push('error'),
     };
-    const call = { onWritable: () => tree.hub.onWritable(watcher), leaderId: () => 1 };
+    const call = { onWritable: () => tree.hub.onWritable(watcher), leaderId: () => 1, pacesWriters: () => true };
     const output = new WatchCallOutput(rpc as unknown as RpcStream, delivery, call);
     const watcher = tree.watch(output, 'subtree', '/', { withData: true, withSnapshot });
     onTestFinished(() => tree.hub.remove(watcher));
@@ -101,7 +101,7 @@ it('a client that does not read gets its events when it reads again', async () =
 it('a transport that can send a large batch without a copy gets it as it is', () => {
   const batch = { body: new Uint8Array(SHARED_BYTES_MIN) };
   const rpc = { send: vi.fn(), sendBatch: vi.fn() };
-  const output = new WatchCallOutput(rpc as never, new DeliveryQueue(), {} as never);
+  const output = new WatchCallOutput(rpc as never, new DeliveryQueue(), { pacesWriters: () => true } as never);
   output.events({ id: 1 } as never, { batches: [batch], bytes: SHARED_BYTES_MIN } as never);
   expect([rpc.send.mock.calls, rpc.sendBatch.mock.calls.length]).toEqual([[], 1]);
 });

@@ -25,7 +25,7 @@ const NOT_ONE_REQUEST = rejected('UNIMPLEMENTED', {
 export function serveWatch(
   rpc: RpcStream,
   unary: UnaryRequests,
-  { hub, delivery }: Pick<SessionStreamDependencies, 'hub' | 'delivery'>,
+  { hub, delivery, view }: Pick<SessionStreamDependencies, 'hub' | 'delivery' | 'view'>,
   shutdown: AbortSignal,
   permit: Permit | undefined,
 ): void {
@@ -33,7 +33,11 @@ export function serveWatch(
   const onWritable = (): void => {
     if (watcher !== undefined) hub.onWritable(watcher);
   };
-  const sink = new WatchCallOutput(rpc, delivery, { onWritable, leaderId: () => unary.leaderId });
+  const sink = new WatchCallOutput(rpc, delivery, {
+    onWritable,
+    leaderId: () => unary.leaderId,
+    pacesWriters: () => view.role === 'leading',
+  });
   const onShutdown = (): void => sink.end(rejected('SHUTTING_DOWN'));
   shutdown.addEventListener('abort', onShutdown, { once: true });
   const timer = setTimeout(() => sink.end(rejected('REQUEST_TIMEOUT')), REQUEST_WAIT_MS);

@@ -78,9 +78,14 @@ export function batchFrameHead({ body }: EncodedBatch, ids: readonly number[]): 
 }
 
 /** Sends a large batch as a message of its own, without a copy if the transport can. */
-export function sendBatch(rpc: RpcStream, batch: EncodedBatch, ids: readonly number[]): void {
+export function sendBatch(
+  rpc: RpcStream,
+  batch: EncodedBatch,
+  ids: readonly number[],
+  isCharged: boolean = false,
+): void {
   if (rpc.sendBatch === undefined) rpc.send(batchFrame(batch, ids));
-  else rpc.sendBatch(batch, ids);
+  else rpc.sendBatch(batch, ids, isCharged);
 }
 
 /** Sends shared frames in order. Consecutive small ones take one write. */

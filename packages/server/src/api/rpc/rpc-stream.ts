@@ -46,8 +46,12 @@ export interface RpcStream {
   readonly joinsFrames?: boolean;
   /** How many times longer sending events takes than over gRPC. Default: 1. */
   readonly sendCost?: number;
-  /** Has the effect of sending `batchFrame(batch, ids)`, but is cheaper for a large batch. */
-  sendBatch?(batch: EncodedBatch, ids: readonly number[]): void;
+  /**
+   * Has the effect of sending `batchFrame(batch, ids)`, but is cheaper for a large batch.
+   *
+   * @param isCharged - Whether the delivery queue has counted its `sendCost`.
+   */
+  sendBatch?(batch: EncodedBatch, ids: readonly number[], isCharged?: boolean): void;
   /** False if the batch exceeds the protocol's size limit of a message. Default: true. */
   fits?(batch: EventBatch): boolean;
   /** Stops reading until `resume` is called, which applies backpressure to the client. */

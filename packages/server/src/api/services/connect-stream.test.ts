@@ -15,7 +15,7 @@ const CALLS = 400;
 const WRITES = 5;
 
 /** A Watch call whose client reads every response at once. */
-function watchCall(delivery: DeliveryQueue, contentType: string) {
+function watchCall(delivery: DeliveryQueue, contentType: string, isLeader = true) {
   const responses = new EncodedResponses(contentType, Infinity);
   const values = createContextValues().set(ENCODED_RESPONSES, responses);
   const context = { method: WatchService.method.watch, signal: new AbortController().signal, values };
@@ -24,7 +24,8 @@ function watchCall(delivery: DeliveryQueue, contentType: string) {
   const done = (async () => {
     while ((await messages.next()).done !== true);
   })();
-  const output = new WatchCallOutput(stream, delivery, { onWritable: () => undefined, leaderId: () => 1 });
+  const call = { onWritable: () => undefined, leaderId: () => 1, pacesWriters: () => isLeader };
+  const output = new WatchCallOutput(stream, delivery, call);
   return { stream, output, frames: responses.frames, done };
 }
 
@@ -52,3 +53,17 @@ it.each(['application/connect+json', 'application/connect+proto'])(
     expect(calls.filter(({ frames }) => frames.length !== WRITES)).toEqual([]);
   },
 );
+
+it.each([
+  ['the leader', true],
+  ['a follower, whose acks would wait for it', false],
+])('whether large batches for a hundred calls wait in the delivery queue of %s: %s', async (_, isLeader) => {
+  const delivery = new DeliveryQueue();
+  const calls = Array.from({ length: 100 }, () => watchCall(delivery, 'application/connect+json', isLeader));
+  const run = largeRun();
+  for (const { output } of calls) output.events({ id: 0 } as Watcher, run);
+  expect(delivery.maySend).toBe(!isLeader);
+  await expect.poll(() => calls.every(({ frames }) => frames.length === 1)).toBe(true);
+  for (const { stream } of calls) stream.end();
+  await Promise.all(calls.map(({ done }) => done));
+});
