@@ -16,7 +16,8 @@ const REPLACED_IN_TESTS = new Map([
 ]);
 const SOURCE = /\/packages\/[^/]+\/src\//;
 /** The sources that the tests use as tools, and do not test. */
-const HELPER = /\/(?:dev-tools\/src|testing\/src\/simulation)\/|\/(?:with-resolvers|internals-of|own-znode)\.ts$/;
+const HELPER =
+  /\/(?:dev-tools\/src|testing\/src\/simulation)\/|\/(?:with-resolvers|internals-of|own-znode|lease-znodes|virtual-time\/random)\.ts$/;
 
 function builtPackages(build: Build): Plugin {
   return {
