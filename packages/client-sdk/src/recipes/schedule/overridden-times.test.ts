@@ -236,6 +236,12 @@ describe("a service's time, when a newer instance with another expression has le
   });
 });
 
+it('does not run a time of a recorded pause, if an instance that no runner has seen becomes the newest', () => {
+  const job = new Job(DAILY).until('03:20').join(utc('30 3 * * *')).pause().until('03:31', true).resume();
+  job.until('03:35', true).join(DAILY).until('03:40').leave().serve();
+  expect(job.summary).toEqual(['03:00 succeeded', '03:30 missed']);
+});
+
 describe('a deliberate change adds no time in the past', () => {
   it('in a rolling deploy', () => {
     const job = overridden('02:30', utc('0 2 * * *')).until('03:30').leave(0).until('04:00');

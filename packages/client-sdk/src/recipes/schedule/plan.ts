@@ -187,7 +187,10 @@ function withTimes(stored: JobRecord, situation: Situation): JobRecord {
     const changedAt = Math.max(record.plannedAt!, ctime > record.plannedAt! ? Math.min(ctime, nowMs) : nowMs);
     record = planChange({ ...advance(record, changedAt, situation), cron, timeZone }, changedAt, situation);
   }
-  return pauses.length === 0 ? record : advance(record, nowMs, situation);
+  if (pauses.length === 0) return record;
+  // A pause is deleted now, so a later expression must not be planned from before its end.
+  record = advance(record, nowMs, situation);
+  return planFrom(record, Math.max(record.plannedAt!, Math.min(pauses.at(-1)!.until, nowMs)));
 }
 
 /** Plans a record whose expression has just been replaced. */
