@@ -3,6 +3,12 @@ import { withTimeout } from './with-timeout.js';
 
 const block = (ms = Infinity): undefined => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 
+/** A loop that calls this spends most of its time in the kernel. */
+function cpuUs(): number {
+  const { user, system } = process.cpuUsage();
+  return user + system;
+}
+
 it('repeats a trial that was suspended, and returns its own result', () => {
   let attempts = 0;
   expect(withTimeout(200)(() => ((attempts += 1) === 1 ? block() : { message: 'own' }))).toEqual({ message: 'own' });
@@ -11,7 +17,7 @@ it('repeats a trial that was suspended, and returns its own result', () => {
 it('waits for a trial that gets a twentieth of a core', { tags: 'slow' }, () => {
   const starved = (): undefined => {
     for (let step = 0; step < 10; step++) {
-      for (const before = process.cpuUsage(); process.cpuUsage(before).user < 5_000;);
+      for (const endUs = cpuUs() + 5_000; cpuUs() < endUs;);
       block(95);
     }
   };
