@@ -312,8 +312,10 @@ export function textOf(data: Uint8Array | null): string | null {
 
 /** Compares results by their encoded bytes, which is what clients receive. */
 export function sameResults(a: readonly Result[], b: readonly Result[]): boolean {
-  return (
-    a.length === b.length &&
-    a.every((result, index) => Buffer.compare(encodeResult(result), encodeResult(b[index]!)) === 0)
-  );
+  return a.length === b.length && a.every((result, index) => sameBytes(encodeResult(result), encodeResult(b[index]!)));
+}
+
+/** Node.js 26.15 can abort in `Buffer.compare`, when V8 deoptimizes its caller during the call. */
+function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
+  return a.length === b.length && a.every((byte, index) => byte === b[index]);
 }
