@@ -177,8 +177,11 @@ export class Operator {
         this.#context.count('change committed');
         const applied = run.node.status.appliedMembers;
         const voters = JSON.stringify([change.voters.toSorted((a, b) => a - b)]);
-        if (!run.node.status.serving && compareZxid(applied?.zxid ?? ZXID_ZERO, zxid) < 0) return;
-        if (JSON.stringify(applied?.list.voters) === voters && this.#committedAddresses.has(address)) return;
+        const order = compareZxid(applied?.zxid ?? ZXID_ZERO, zxid);
+        if (!run.node.status.serving && order < 0) return;
+        // A leader with a slow disk can apply the next change in the same turn.
+        const isApplied = order > 0 || JSON.stringify(applied?.list.voters) === voters;
+        if (isApplied && this.#committedAddresses.has(address)) return;
         this.#context.violate(
           'changes-end-as-reported',
           `${address} is reported at ${formatZxid(zxid)}, but not applied`,

@@ -13,3 +13,7 @@ testLevel(NODE_LEVEL, {
 it('a leader that stops while it waits to apply its last writes lets time pass', async () => {
   expect((await runNodeSeed(1_008_458_316)).failure).toBeUndefined();
 });
+
+it('accepts the report of a membership change that the next one has already replaced', async () => {
+  expect((await runNodeSeed(1_008_458_450)).failure).toBeUndefined();
+});
