@@ -72,6 +72,16 @@ describe('the inspector on a healthy cluster', () => {
     }
   });
 
+  it('an overview shows a write that was acknowledged after the previous overview', async () => {
+    const { id } = await cluster.leader();
+    const client = clientOf(cluster, { of: [id], discover: false });
+    for (let round = 0; round < 5; round++) {
+      const { zxid } = await client.put('/fresh', String(round));
+      const { members } = await new Inspector(client).overview();
+      expect(members.find(({ serverId }) => serverId === id)!.status!.appliedZxid).toBeGreaterThanOrEqual(zxid);
+    }
+  });
+
   it('listLocks shows the holders and waiters of each recipe, and reflects changes', async () => {
     const held = await new Lock(ann, '/r/lock', { data: 'deploy' }).acquire();
     void new Lock(bob, '/r/lock').acquire().catch(ignore);

@@ -13,7 +13,7 @@ import { changedList, newestList } from '../cluster/member-list.js';
 
 /** How long a server that has reported its status may take for a further response. */
 const FOLLOW_UP_TIMEOUT_MS = 2_000;
-/** Time for a slow disk to be measured. It is above the 400 ms for which an overview is reused. */
+/** Time for a slow disk to be measured. Releases up to 0.12 also reuse an overview for 400 ms. */
 const DISK_WAIT_MS = 500;
 /** Releases up to 0.12 never report on their data directory. */
 const WITHOUT_DIRECTORY_CHECK = /^0\.(?:\d|1[0-2])\./;
@@ -94,7 +94,7 @@ export async function readStatus(client: Client, options: ReadStatusOptions): Pr
   );
   const isForeign = statuses.some(({ history }) => history !== undefined && history !== anyOverview?.history);
   const overview = isForeign ? undefined : anyOverview;
-  // A server reuses its overview for a moment, so that may still include a server that has died.
+  // Releases up to 0.12 reuse an overview, so it may still include a server that has died.
   const isRunning = (row: ServerRow): boolean => running.some(({ serverId }) => serverId === row.id);
   const rows = kept.map((row) => (isRunning(row) ? withReportedStatus(row, overview) : row));
   const { isChanging, ...quorum } = quorumOf(rows, overview);

@@ -19,9 +19,6 @@ export interface OverviewDependencies extends ClusterServiceDependencies, Member
   readonly diagnostics: () => Promise<Diagnostics>;
 }
 
-/** A response is reused for this long, so that ten open pages cost the other servers one query. */
-const CACHE_MS = 400;
-
 /** Implements Overview, and makes this server respond to the other members' queries for it. */
 export function overviewCall(dependencies: OverviewDependencies): () => Promise<OverviewResponse> {
   const { coordination, status, level, replica } = dependencies;
@@ -39,13 +36,10 @@ export function overviewCall(dependencies: OverviewDependencies): () => Promise<
       ...(isLeader && { memberList: listMembers(dependencies), level: level() }),
     });
   };
-  let cached: Promise<OverviewResponse> | undefined;
-  let cachedUntilMs = 0;
-  return () => {
-    if (cached !== undefined && performance.now() < cachedUntilMs) return cached;
-    cachedUntilMs = Infinity;
-    return (cached = collect(dependencies).finally(() => (cachedUntilMs = performance.now() + CACHE_MS)));
-  };
+  // Concurrent calls share one query of the other servers. A finished one is never reused, because
+  // a check must see a fault that began after the previous check.
+  let running: Promise<OverviewResponse> | undefined;
+  return () => (running ??= collect(dependencies).finally(() => (running = undefined)));
 }
 
 async function collect(dependencies: OverviewDependencies): Promise<OverviewResponse> {
