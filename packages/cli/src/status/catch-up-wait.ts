@@ -3,7 +3,7 @@ import { indispensableVotersOf, type MemberFacts } from '@zkl/client-sdk/interna
 import type { ClusterStatus } from './read-status.js';
 
 /**
- * Longer than a server reuses an overview, so that the second look contains nothing from before the
+ * Longer than an overview can be old, so that the second look contains nothing from before the
  * first. A server that was just told to stop has also stopped serving by then.
  */
 const CONFIRM_MS = 500;
