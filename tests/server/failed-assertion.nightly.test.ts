@@ -14,6 +14,7 @@ import { ProcessCluster } from '../support/process-cluster.js';
 import { until } from '../support/until.js';
 
 const FAILURE = 'consensus assertion failed (a leader commits what a quorum has stored)';
+const BUG_IS_ACTIVE = 'the planted bug is active';
 
 /** Writes 1, 2, 3, ... until the server fails. Returns the last value that was acknowledged. */
 async function writeUntilFailure(client: Client, hasEnded: () => Promise<unknown>): Promise<string> {
@@ -39,7 +40,10 @@ describe('a server process that commits a write before it is durable', () => {
       setup: (bundler) =>
         bundler.onLoad({ filter: /consensus.src.core.leader\.ts$/ }, async ({ path }) => ({
           contents: `${plant(path, await readFile(path, 'utf8'))}
-            process.on('SIGUSR2', () => (globalThis.plantedBugs = new Set(['leader-counts-undurable'])));`,
+            process.on('SIGUSR2', () => {
+              globalThis.plantedBugs = new Set(['leader-counts-undurable']);
+              console.log('${BUG_IS_ACTIVE}');
+            });`,
           loader: 'ts',
         })),
     };
@@ -55,6 +59,8 @@ describe('a server process that commits a write before it is durable', () => {
     const client = cluster.client(1);
     await client.create('/value', '0');
     server.child.kill('SIGUSR2');
+    // A write that arrives before the signal may reach the disk, although it is never acknowledged.
+    await until('the bug to be active', () => server.stdout.includes(BUG_IS_ACTIVE));
     const acknowledged = await writeUntilFailure(client, () => server.ended);
     expect(await server.ended).toBe(1);
     expect(server.stderr).toContain(`zkl-server: INTERNAL: ${FAILURE}`);
