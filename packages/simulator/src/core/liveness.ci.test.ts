@@ -6,3 +6,8 @@ it('a leader whose disk is exactly six times slower than the others may commit a
   const { failures } = await runMany(CORE_LEVEL, { from: 2_082_001_769, seeds: 1, liveness: true });
   expect(failures.map(({ failure }) => failure?.message)).toEqual([]);
 });
+
+it('permanent faults spare a quorum of a member list that is committed but not yet applied', async () => {
+  const { failures } = await runMany(CORE_LEVEL, { from: 1_008_469_749, seeds: 1, liveness: true });
+  expect(failures.map(({ failure }) => failure?.message)).toEqual([]);
+});
