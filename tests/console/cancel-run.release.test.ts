@@ -1,6 +1,6 @@
-// Cancels runs on three server processes, from `zkl` and from the console, beside release 0.12.
+// Cancels runs on three server processes, from `zkl` and from the console.
 import { once } from 'node:events';
-import * as currentSdk from '@zkl/client-sdk';
+import * as sdk from '@zkl/client-sdk';
 import type { ScheduledRun } from '@zkl/client-sdk';
 import { describe, expect, it, vi } from 'vitest';
 import { fileWith, POLICY, tokenOf } from '../auth/support.js';
@@ -9,32 +9,26 @@ import { Cleanup } from '../support/cleanup.js';
 import { ProcessCluster } from '../support/process-cluster.js';
 import { RARELY } from '../support/stored-job.js';
 import { PATIENCE_MS, until } from '../support/until.js';
-import { isInHistory, RELEASE_0_12, ReleaseSource } from '../upgrade/release-source.js';
 import { expectAccessible, hasChromium, screenshot, signIn, useChromium } from './harness.js';
 
-type Sdk = typeof currentSdk;
-
-describe.skipIf(!hasChromium || !isInHistory(RELEASE_0_12.commit))('beside an instance of 0.12', () => {
+describe.skipIf(!hasChromium)('the run of a job', () => {
   const open = useChromium();
 
-  it('runs are cancelled with the grant write, and no release repeats them', { timeout: 600_000 }, async () => {
+  it('is cancelled with the grant write, and not repeated', { timeout: 600_000 }, async () => {
     await using cleanup = new Cleanup();
-    const source = await ReleaseSource.of(RELEASE_0_12.commit);
-    cleanup.add(() => source.remove());
-    const oldSdk = (await import(await source.module('client-sdk', ['@zkl/client-sdk']))) as Sdk;
     const cluster = await ProcessCluster.of(cleanup, 3);
     const policy = ['--auth-policy-file', await fileWith(cleanup, POLICY)];
     await cluster.serve(cluster.ids, ...policy, '--peer-secret', 'the secret of this cluster', '--console', 'on');
     const { endpoints } = cluster;
-    const connect = (sdk: Sdk, name: string) => {
+    const connect = (name: string) => {
       const options = { name, logger: false, timeoutMs: PATIENCE_MS, drainTimeoutMs: 100 } as const;
       return cleanup.use(sdk.createClient({ endpoints, credentials: { token: tokenOf('ops') }, ...options }));
     };
-    const admin = connect(currentSdk, 'admin');
-    const [jobs, oldJobs] = [new currentSdk.Schedules(admin), new oldSdk.Schedules(connect(oldSdk, 'old admin'))];
+    const admin = connect('admin');
+    const jobs = new sdk.Schedules(admin);
     const work = vi.fn<(run: ScheduledRun) => Promise<unknown>>(({ signal }) => once(signal, 'abort'));
-    const start = async (sdk: Sdk, name: string) => {
-      const job = sdk.schedule(connect(sdk, name), 'job', { cron: RARELY, retryDelayMs: 0 }, work);
+    const start = async (name: string) => {
+      const job = sdk.schedule(connect(name), 'job', { cron: RARELY, retryDelayMs: 0 }, work);
       await job.ready;
       return job;
     };
@@ -52,43 +46,24 @@ describe.skipIf(!hasChromium || !isInHistory(RELEASE_0_12.commit))('beside an in
       return page;
     };
 
-    // The old instance is running the job.
-    const old = await start(oldSdk, 'old');
+    await start('first');
     await jobs.runNow('job');
     await untilCalls(1);
-    const news = [await start(currentSdk, 'new-1'), await start(currentSdk, 'new-2')];
-    const before = await admin.exists('/schedules/job');
-    expect(await cancel('ops')).toMatchObject({
-      code: 1,
-      stderr: expect.stringMatching(/old.*release 0\.12/) as unknown,
-    });
     expect(await (await consoleOf('reader')).getByRole('main').getByRole('button').count()).toBe(0);
     const page = await consoleOf('ops');
     const [dialog, button] = [page.getByRole('dialog'), { name: 'Cancel run' }];
     await page.getByRole('button', button).click();
-    await dialog.getByRole('button', button).click();
-    await dialog.getByText('release 0.12 or earlier').waitFor();
     await screenshot(page, 'job-cancel');
     await expectAccessible(page);
-    expect(await admin.exists('/schedules/job')).toEqual(before);
 
-    // A new instance continues the run, and the old one waits behind it.
-    await old.close();
-    await untilCalls(2);
-    let waiting = await start(oldSdk, 'old');
     expect((await cancel('reader')).stderr).toContain('NO_AUTH');
     expect(await latest()).toMatchObject({ outcome: 'running', isCancelled: false });
     expect(await cancel('ops')).toMatchObject({ code: 0, stdout: expect.stringMatching(/^cancelled/) as unknown });
-    expect(work.mock.calls[1]![0].signal.reason).toMatchObject({ code: 'CANCELLED' });
-    expect(await oldJobs.get('job')).toMatchObject({
-      runs: [{ outcome: 'failed', attempts: 1 }],
-      problems: [{ kind: 'failed' }],
-    });
-    await waiting.close();
+    expect(work.mock.calls[0]![0].signal.reason).toMatchObject({ code: 'CANCELLED' });
 
     // The dialog is still open, and spares a run for another time.
     await jobs.runNow('job');
-    await untilCalls(3);
+    await untilCalls(2);
     await dialog.getByRole('button', button).click();
     await dialog.getByText('Nothing was cancelled').waitFor();
     await dialog.getByRole('button', { name: 'Close' }).click();
@@ -97,30 +72,28 @@ describe.skipIf(!hasChromium || !isInHistory(RELEASE_0_12.commit))('beside an in
       .first()
       .waitFor();
     await until(async () => (await page.getByRole('row', { name: /UTC/ }).count()) === 2);
-    waiting = await start(oldSdk, 'old');
     await page.getByRole('button', button).click();
     await dialog.getByRole('button', button).click();
     await dialog.waitFor({ state: 'detached' });
     expect(await latest()).toMatchObject({ outcome: 'failed', isCancelled: true });
     await page.getByRole('button', button).waitFor({ state: 'detached' });
     await screenshot(page, 'job-cancelled');
-    await Promise.all([waiting.close(), news[1]!.close()]);
 
-    // The old release repeats that time. Its instance takes over when the new one loses its lock.
+    // That time is repeated. Another instance takes over when the first one loses its lock.
     const end = new AbortController();
     cleanup.add(() => end.abort());
     work.mockImplementationOnce(() => once(end.signal, 'abort'));
     const { scheduledAt } = await latest();
-    expect(await oldJobs.retry('job')).toEqual(scheduledAt);
-    await untilCalls(4);
-    await start(oldSdk, 'old');
+    expect(await jobs.retry('job')).toEqual(scheduledAt);
+    await untilCalls(3);
+    await start('second');
     await expect(jobs.cancel('job', { timeoutMs: 3_000 })).rejects.toThrow('ignores its signal');
     await cluster.stop([await cluster.untilLeader()], 'SIGKILL');
     const { children } = await admin.listChildren('/schedules/job/runners');
     await admin.delete(`/schedules/job/runners/${children[0]!.name}`);
     await until(async () => (await latest()).outcome === 'failed');
     expect(await latest()).toMatchObject({ scheduledAt, isCancelled: true, isRetry: true, attempts: 1 });
-    expect(work).toHaveBeenCalledTimes(4);
+    expect(work).toHaveBeenCalledTimes(3);
     await page.close();
   });
 });

@@ -1,14 +1,13 @@
-/** Checks what the chart's optional values render, and that it renders as 0.10 without them. */
+/** Checks what the chart's optional values render. */
 import { appendFileSync, cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
 import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { isInHistory, RELEASE_0_10 } from '../upgrade/release-source.js';
 import { find, parseManifests, type Manifest } from './manifests.js';
 import { CHART, hasHelm, helm, podsOf, render } from './render-chart.js';
 import { mistakesIn } from './schema-mistakes.js';
-import { blocksOf, ROOT, run } from './support.js';
+import { blocksOf, run } from './support.js';
 
 const documented = (heading: string): object => parse(blocksOf('kubernetes', heading, 'yaml')[0]!) as object;
 const restoring = (restore: object, more = {}): object => ({
@@ -42,23 +41,6 @@ async function renderPublished(values: object, appVersion = '0.12.0'): Promise<M
 }
 
 describe.skipIf(!hasHelm())("the chart's optional values (needs helm)", () => {
-  const { commit } = RELEASE_0_10;
-
-  it.skipIf(!isInHistory(commit))('leave the defaults, and the servers of any values, as in 0.10', async () => {
-    await using cleanup = new Cleanup();
-    const cwd = await temporaryDirectory(cleanup);
-    await run(['sh', '-ec', `git -C "$0" archive ${commit} deploy/helm | tar -x`, ROOT], { cwd });
-    const earlier = (values: object) => helm(['template', 'zkl', join(cwd, 'deploy/helm/zkl')], values);
-    expect(await helm(['template', 'zkl', CHART], { image: 'zkl' })).toBe(await earlier({ image: 'zkl' }));
-
-    const pod = { imagePullSecrets: [{ name: 'a' }], nodeSelector: { a: 'b' } };
-    const values = { ...documented('Install'), ...documented('Protect the data'), replicas: 5, pod };
-    // With `--reuse-values`, the values that 0.10 lacks are missing.
-    const reused = { ...values, initialMembers: null, zookeeperWithoutTls: null, restore: { setAside: null } };
-    const before = find(parseManifests(await earlier(values)), 'StatefulSet');
-    for (const one of [values, reused]) expect(find(await render(one), 'StatefulSet')).toEqual(before);
-  });
-
   it.each([
     [{ replicas: 1 }, 'needs initialMembers: 1'],
     [{ initialMembers: 1 }, 'add the others with bootstrap: false'],

@@ -2,12 +2,10 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { withLock, type Client } from '@zkl/client-sdk';
-import { describe, expect, it } from 'vitest';
+import { expect, it } from 'vitest';
 import { temporaryFolder, zkl } from '../cli/run-zkl.js';
 import { Cleanup } from '../support/cleanup.js';
 import { until } from '../support/until.js';
-import { BuiltRelease } from '../upgrade/programs.js';
-import { isInHistory, RELEASE_0_10, RELEASE_0_11 } from '../upgrade/release-source.js';
 import { DrillSite, IGNORE_HOST } from './drill-site.js';
 
 /** Repeats each step until the returned function is called, which reports how many have run. */
@@ -125,44 +123,4 @@ it('a rolling restart that `--wait` paces keeps the quorum, and it does not end 
     site.cluster.members[1]!,
   ]);
   expect([code, stderr]).toEqual([1, expect.stringContaining('still waiting for server 3 to respond')]);
-});
-
-describe.skipIf(!isInHistory(RELEASE_0_10.commit))('with the servers of an earlier release', () => {
-  it('`--wait` paces a restart, and `--check` lists what they do not report', async () => {
-    await using cleanup = new Cleanup();
-    const built = await BuiltRelease.build(RELEASE_0_10);
-    cleanup.add(() => built.remove());
-    const site = new DrillSite(cleanup);
-    await site.plan(3);
-    const start = (id: number): unknown => site.cluster.startProgram(id, built.server.file);
-    site.cluster.ids.forEach(start);
-    await site.wait();
-    await expectSafeRestart(site, start);
-    const gaps = async (): Promise<string> => {
-      const { code, notChecked } = await site.check();
-      return [code, ...notChecked.map(({ names, reason }) => `${reason}: ${names.join()}`)].join('\n');
-    };
-    await expect
-      .poll(gaps)
-      .toMatch(/^0\nrelease 0.10 .* 1, 2, 3: .*ZklDiskFillsUp.*\n.*release 0.10 .*ZklJobFailed.*$/);
-  });
-});
-
-it.skipIf(!isInHistory(RELEASE_0_11.commit))('`--check` lists what servers of 0.11 do not report', async () => {
-  await using cleanup = new Cleanup();
-  const built = await BuiltRelease.build(RELEASE_0_11);
-  cleanup.add(() => built.remove());
-  const site = new DrillSite(cleanup);
-  await site.plan(1);
-  site.cluster.startProgram(1, built.server.file);
-  await site.wait();
-  await expect
-    .poll(() => site.check(...IGNORE_HOST))
-    .toMatchObject({
-      code: 0,
-      notChecked: [
-        { names: ['ZklInodesRunOut', 'ZklOverloaded', 'ZklDataDirectoryLost'], reason: 'release 0.11 on server 1' },
-      ],
-      notes: [expect.stringContaining('not checked')],
-    });
 });

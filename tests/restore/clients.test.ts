@@ -14,8 +14,6 @@ import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { describe, it } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { PATIENCE_MS, until } from '../support/until.js';
-import { BuiltRelease } from '../upgrade/programs.js';
-import { isInHistory, RELEASE_0_1 } from '../upgrade/release-source.js';
 import { Site } from './support.js';
 
 describe.concurrent('clients across a restore', () => {
@@ -174,29 +172,4 @@ describe.concurrent('clients across a restore', () => {
     await expect(client.create('/astray', null, { timeoutMs: 1_000 })).rejects.toThrow();
     expect(await beside.list()).toEqual(['/kept']);
   });
-
-  it.skipIf(!isInHistory(RELEASE_0_1.commit))(
-    'a client of a release without cluster UUIDs keeps working after a restore',
-    async ({ expect }) => {
-      await using cleanup = new Cleanup();
-      const release = await BuiltRelease.build(RELEASE_0_1);
-      cleanup.add(() => release.remove());
-      const site = await Site.of(cleanup, 1);
-      await site.serve([1]);
-      await using client = release.sdk.createClient({ endpoints: [site.members[1]!], timeoutMs: PATIENCE_MS });
-      await client.create('/app', 'saved');
-      const mirror = await client.mirror('/app');
-      const session = await client.session({ timeoutMs: PATIENCE_MS });
-      const file = await site.backup();
-      const held = await new release.sdk.Lock(session, '/app/lock').acquire();
-      await mirror.reached(held.token);
-      await site.kill();
-      await site.restore(1, file);
-      await site.serve([1]);
-      await until('the saved state', () => mirror.size === 1 && held.signal.aborted);
-      await client.set('/app', 'goes on', { version: 0 });
-      const next = await new release.sdk.Lock(await client.session(), '/app/lock').acquire();
-      expect(next.token).toBeGreaterThan(held.token);
-    },
-  );
 });

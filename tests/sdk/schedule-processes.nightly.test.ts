@@ -11,23 +11,23 @@ import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import { Cluster } from '../support/cluster.js';
 import { JobLedger, type JobCall } from '../support/job-ledger.js';
 import { eventually, until } from '../support/until.js';
-import { isInHistory, RELEASE_0_6, ReleaseSource } from '../upgrade/release-source.js';
+import { isInHistory, PREVIOUS_RELEASE, ReleaseSource } from '../upgrade/release-source.js';
 
 const FAULTS = 50;
 
 const PROGRAM = 'tests/sdk/programs/two-schedules.ts';
 
-/** Today's program, with the SDK of release 0.6. */
+/** Today's program, with the SDK of the previous release. */
 async function oldProgram(cleanup: Cleanup): Promise<string> {
-  const source = await ReleaseSource.of(RELEASE_0_6.commit);
+  const source = await ReleaseSource.of(PREVIOUS_RELEASE.commit);
   cleanup.add(() => source.remove());
   await cp(new URL(`../../${PROGRAM}`, import.meta.url), join(source.folder, PROGRAM));
   return source.program('client-sdk', PROGRAM);
 }
 
-it.skipIf(!isInHistory(RELEASE_0_6.commit)).for([
+it.skipIf(!isInHistory(PREVIOUS_RELEASE.commit)).for([
   ['this release', false],
-  ['0.6 and this release', true],
+  ['the previous and this release', true],
 ] as const)(
   'the record of three processes of %s agrees with their jobs, through deploys, kills and outages',
   { tags: 'signals', timeout: 900_000 },

@@ -5,7 +5,7 @@ import { JobLedger, type JobCall } from '../support/job-ledger.js';
 import { until } from '../support/until.js';
 import { SESSION_TIMEOUT_MS } from './clients.js';
 
-/** The functions that a job needs. Releases have them from 0.6 on. */
+/** The functions that a job needs. */
 export type JobSdk = Pick<typeof currentSdk, 'createClient' | 'schedule'>;
 
 const NAME = 'report';

@@ -20,13 +20,13 @@ export async function expectRollingUpgrade(last: BuiltRelease): Promise<void> {
   const current = thisRelease(process.env['ZKL_SERVER_PROGRAM'] as string);
   const releases = [last.server, current, last.server, current];
   const cliProgram = process.env['CLI_PROGRAM_UNDER_TEST'] as string;
-  const jobSdk = 'schedule' in last.sdk ? (last.sdk as unknown as JobSdk) : undefined;
+  const jobSdk = last.sdk as unknown as JobSdk;
   const sdks = { sdk: last.sdk, otherSdk: { createClient, Lock }, jobSdk };
   const report = await changeReleases({ releases, cliProgram, ...sdks, rate: WRITES_PER_SECOND });
   expect(report.faults).toEqual([]);
   expect(report.writes).toBeGreaterThan(WRITES_PER_SECOND);
   expect(report.equalStates).toBe(true);
-  expect(report.histories).toHaveLength(last.server.namesHistory ? 3 : 2);
+  expect(report.histories).toHaveLength(3);
   expect(new Set(report.histories).size).toBe(1);
   expect(report.changes.map(({ exitCode }) => exitCode)).toEqual(Array(9).fill(0));
 }

@@ -7,7 +7,7 @@ import { SESSION_TIMEOUT_MS, type Sdk } from './clients.js';
 import { waitAsDocumented } from './documented-wait.js';
 import { BuiltRelease, thisRelease } from './programs.js';
 import { hasEqualStates, leaderOf, startAs, startRelease, type ServerProgram } from './release-servers.js';
-import { isInHistory, RELEASE_0_11 } from './release-source.js';
+import { isInHistory, PREVIOUS_RELEASE } from './release-source.js';
 
 /** They share this process, which must handle 10,000 events when each writes once. */
 const INSTANCES = 100;
@@ -37,11 +37,11 @@ async function leave({ client, session }: Instance): Promise<void> {
   await client.close();
 }
 
-it.skipIf(!isInHistory(RELEASE_0_11.commit))(
-  'a fleet keeps its sessions, locks and mirrors in a rolling upgrade from release 0.11, and in the rollback',
+it.skipIf(!isInHistory(PREVIOUS_RELEASE.commit))(
+  'a fleet keeps its sessions, locks and mirrors in a rolling upgrade from the previous release, and in the rollback',
   async () => {
     await using cleanup = new Cleanup();
-    const old = await BuiltRelease.build(RELEASE_0_11);
+    const old = await BuiltRelease.build(PREVIOUS_RELEASE);
     cleanup.add(() => old.remove());
     const cluster = await startRelease(cleanup, old.server);
     const { endpoints } = cluster;

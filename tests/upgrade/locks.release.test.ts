@@ -4,44 +4,17 @@ import { contend, faultsOf, LockPrograms, type Held } from './lock-trial.js';
 import { Cleanup } from '../support/cleanup.js';
 import { leaderOf, startRelease, type ServerProgram } from './release-servers.js';
 import { BuiltRelease, thisRelease } from './programs.js';
-import {
-  isInHistory,
-  RELEASE_0_1,
-  RELEASE_0_3,
-  RELEASE_0_4,
-  RELEASE_0_5,
-  RELEASE_0_6,
-  RELEASE_0_7,
-  RELEASE_0_8,
-  RELEASE_0_9,
-  RELEASE_0_10,
-  RELEASE_0_11,
-  RELEASE_0_12,
-} from './release-source.js';
+import { isInHistory, PREVIOUS_RELEASE } from './release-source.js';
 
 const TIMEOUT_MS = 600_000;
 
-describe
-  .skipIf(!isInHistory(RELEASE_0_1.commit))
-  .each([
-    RELEASE_0_1,
-    RELEASE_0_3,
-    RELEASE_0_4,
-    RELEASE_0_5,
-    RELEASE_0_6,
-    RELEASE_0_7,
-    RELEASE_0_8,
-    RELEASE_0_9,
-    RELEASE_0_10,
-    RELEASE_0_11,
-    RELEASE_0_12,
-  ])('clients of release $name and of this release', (release) => {
+describe.skipIf(!isInHistory(PREVIOUS_RELEASE.commit))('clients of the previous release and of this one', () => {
   let last: BuiltRelease;
   let now: ServerProgram;
   let programs: LockPrograms;
 
   beforeAll(async () => {
-    [last, programs] = await Promise.all([BuiltRelease.build(release), LockPrograms.build()]);
+    [last, programs] = await Promise.all([BuiltRelease.build(PREVIOUS_RELEASE), LockPrograms.build()]);
     now = thisRelease(process.env['ZKL_SERVER_PROGRAM'] as string);
   });
   afterAll(async () => {

@@ -1,7 +1,7 @@
 import { VERSION } from '@zkl/server';
 import type { Sdk } from './clients.js';
 import type { ServerProgram } from './release-servers.js';
-import { RELEASE_0_1, ReleaseSource, type Release } from './release-source.js';
+import { ReleaseSource, type Release } from './release-source.js';
 
 /** The server and the SDK of an earlier release, built from its source in git. */
 export class BuiltRelease {
@@ -26,7 +26,7 @@ export class BuiltRelease {
     ]);
     return new BuiltRelease(
       source,
-      { release: release.name, namesHistory: release !== RELEASE_0_1, file },
+      { release: release.name, namesHistory: release.name !== '0.1', file },
       (await import(module)) as Sdk,
       module,
     );

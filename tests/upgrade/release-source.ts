@@ -14,25 +14,14 @@ export interface Release {
   readonly commit: string;
 }
 
-export const RELEASE_0_1: Release = { name: '0.1', commit: '1beb875a0e754db9c9321ce2b1a4f1597ecba5cc' };
-export const RELEASE_0_2: Release = { name: '0.2', commit: '04a1b83' };
-export const RELEASE_0_3: Release = { name: '0.3', commit: 'aa637197' };
-export const RELEASE_0_4: Release = { name: '0.4', commit: 'b5b04ad5' };
-export const RELEASE_0_5: Release = { name: '0.5', commit: 'eb124dd5' };
-export const RELEASE_0_6: Release = { name: '0.6', commit: '85bf3789' };
-export const RELEASE_0_7: Release = { name: '0.7', commit: '3f0b3fee' };
-export const RELEASE_0_8: Release = { name: '0.8', commit: 'a1207e13' };
-export const RELEASE_0_9: Release = { name: '0.9', commit: 'cc16e62d' };
-export const RELEASE_0_10: Release = { name: '0.10', commit: '3f5d72fd' };
-export const RELEASE_0_11: Release = { name: '0.11', commit: 'eb67f8f6' };
-export const RELEASE_0_12: Release = { name: '0.12', commit: '88cd2b81' };
+/** The release from which operators upgrade one server at a time. */
+export const PREVIOUS_RELEASE: Release = { name: '0.13', commit: '0c3991e2' };
 
-/**
- * The release from which operators upgrade. The rolling upgrade that gates a merge starts here.
- *
- * @alias
- */
-export const PREVIOUS_RELEASE = RELEASE_0_12;
+/** The releases before it. Only their stored data must keep working. */
+export const OLD_RELEASES: readonly Release[] = [
+  ...['1beb875a', '04a1b83', 'aa637197', 'b5b04ad5', 'eb124dd5', '85bf3789'],
+  ...['3f0b3fee', 'a1207e13', 'cc16e62d', '3f5d72fd', 'eb67f8f6', '88cd2b81'],
+].map((commit, at) => ({ name: `0.${at + 1}`, commit }));
 
 /** Whether the repository has a commit. A shallow clone lacks old ones. */
 export function isInHistory(commit: string): boolean {

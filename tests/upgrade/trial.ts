@@ -32,7 +32,7 @@ export interface Change {
 export interface TrialReport extends ClientsReport {
   readonly changes: readonly Change[];
   readonly equalStates: boolean;
-  /** The cluster UUID after each step at which all servers had one. It must never change. */
+  /** The cluster UUID after each step. It must never change. */
   readonly histories: readonly string[];
 }
 
@@ -80,7 +80,7 @@ export async function changeReleases(options: TrialOptions): Promise<TrialReport
         changes.push(change);
         onChange?.(change);
       }
-      if (program.namesHistory) histories.push(await clusterUuidOf(cluster));
+      histories.push(await clusterUuidOf(cluster));
       job?.replaceOne();
     }
     const report = await clients.finish();

@@ -2,19 +2,18 @@ import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { saveBackup } from '@zkl/client-sdk/backup';
-import { Inspector } from '@zkl/client-sdk/inspect';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Site } from '../restore/support.js';
 import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import { ProcessCluster } from '../support/process-cluster.js';
-import { endOf, NODE_ARGS, ServerProcess } from '../support/server-process.js';
+import { endOf, ServerProcess } from '../support/server-process.js';
 import { until } from '../support/until.js';
-import { BuiltRelease, thisRelease } from './programs.js';
-import { hasEqualStates, leaderOf, startAs, startRelease, type ServerProgram } from './release-servers.js';
-import { isInHistory, RELEASE_0_6 } from './release-source.js';
+import { BuiltRelease } from './programs.js';
+import { startAs, type ServerProgram } from './release-servers.js';
+import { isInHistory, OLD_RELEASES } from './release-source.js';
 
 const YEAR_MS = 365 * 86_400_000;
-const current = thisRelease(NODE_ARGS[0]!);
+const RELEASE_0_6 = OLD_RELEASES.find(({ name }) => name === '0.6')!;
 const yearsAhead = (timeMs: number): number => Math.abs(Math.round((timeMs - Date.now()) / YEAR_MS));
 
 /** Wraps a server program, whose clock is then a year ahead while `setAhead(true)` holds. */
@@ -41,42 +40,6 @@ describe.skipIf(!isInHistory(RELEASE_0_6.commit))('a clock that was a year ahead
     built = await BuiltRelease.build(RELEASE_0_6);
   });
   afterAll(() => built.remove());
-
-  it('stays in a mixed cluster, is reported, and is corrected by feature level 6', async () => {
-    await using cleanup = new Cleanup();
-    const [old, wrong] = [await withClock(cleanup, built.server), await withClock(cleanup, current)];
-    const cluster = await startRelease(cleanup, old);
-    const client = cluster.client(...cluster.ids);
-    const write = async (): Promise<number> => yearsAhead((await client.put('/a', 'x')).stat.mtime);
-    const status = async (): Promise<string> => (await endOf(zkl(cleanup, cluster, 'status'))).stdout;
-    await old.setAhead(true);
-    expect(await write()).toBe(1);
-    await old.setAhead(false);
-    for (const id of cluster.ids) {
-      await cluster.stop([id]);
-      await startAs(cluster, id, id === 3 ? wrong : current);
-      expect([await write(), await hasEqualStates(cluster)]).toEqual([1, true]);
-      expect(await status()).not.toContain('its clock is');
-    }
-    expect(await status()).toMatch(/new writes get a time 365 days ahead.*zkl level --now/s);
-
-    await client.cluster.planLevel('now');
-    await until('feature level 7', async () => (await client.cluster.level()).level === 7);
-    expect([await write(), await hasEqualStates(cluster)]).toEqual([0, true]);
-    expect(await status()).not.toContain('clock');
-
-    await wrong.setAhead(true);
-    const note = "server 3: its clock is 365 days ahead of the others'";
-    expect(await status()).toContain(note);
-    expect((await new Inspector(client).overview()).notes.join()).toContain(note);
-    await client.cluster.transferLeadership(3);
-    await until('server 3 to lead', async () => (await leaderOf(cluster)) === 3);
-    expect(await write()).toBe(1);
-    await cluster.stop([3]);
-    expect(await write()).toBe(0);
-    const { code, stderr } = await endOf(cluster.startProgram(3, old.file));
-    expect([code, stderr]).toEqual([2, expect.stringContaining('format 8')]);
-  });
 
   it('does not mislead a restore or the history of a backup', async () => {
     await using cleanup = new Cleanup();

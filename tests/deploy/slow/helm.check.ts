@@ -8,9 +8,8 @@ import { join } from 'node:path';
 import type { IPersistentVolumeClaim, ISecret } from 'kubernetes-models/v1';
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { Cleanup } from '../../support/cleanup.js';
-import { RELEASE_0_10 } from '../../upgrade/release-source.js';
 import { BRIDGE_ADDRESS } from '../network.js';
-import { blocksOf, kill, PATIENTLY, ROOT, start } from '../support.js';
+import { blocksOf, kill, PATIENTLY, start } from '../support.js';
 import { startApplication, type Events } from './application.js';
 import { need, PATH } from './prepare.js';
 import { NAMESPACE, startKubernetes, type TestKubernetes } from './test-kubernetes.js';
@@ -282,31 +281,6 @@ it('one replica: it grows to three with a lock held, is restored, and admits kaz
   const withToken = `curl --noproxy '*' -s -H 'authorization: Bearer ${token}' --json '{}' ${url}`;
   expect(await cluster.type(withToken)).toContain('sent in plaintext');
   expect(await cluster.type('kubectl exec solo-zkl-1 -- printenv ZKL_TLS_PEERS')).toBe('required');
-});
-
-it('from 0.10: --reuse-values keeps the image until that value is empty, and a rollback keeps the data', async () => {
-  await cluster.type(
-    `git -C '${ROOT}' archive --prefix=earlier/ ${RELEASE_0_10.commit} deploy/helm | tar -x`,
-    // As the release workflows of then and now publish the charts.
-    `sed -i 's|^image: .*|image: registry.example/zkl:0.10.0|' earlier/deploy/helm/zkl/values.yaml`,
-    'cp -r deploy/helm/zkl published',
-    `echo "annotations: { image: 'registry.example/zkl:next' }" >>published/Chart.yaml`,
-    'helm install old earlier/deploy/helm/zkl --wait',
-  );
-  uninstallAfterwards('old');
-  await cluster.zkl('old-zkl-0', 'create /kept');
-  const images = async () =>
-    (await cluster.type('kubectl get pods -l app.kubernetes.io/name=old-zkl -o jsonpath={..image}')).split(' ');
-  const imagesAfter = async (flags: string) => {
-    await cluster.type(`helm upgrade old ./published --reuse-values --wait ${flags}`);
-    return images();
-  };
-  expect(await imagesAfter('')).toEqual(Array(3).fill('registry.example/zkl:0.10.0'));
-  expect(await imagesAfter('--set image=')).toEqual(Array(3).fill('registry.example/zkl:next'));
-  await cluster.zkl('old-zkl-0', 'create /later');
-  await cluster.type('helm rollback old 1 --wait');
-  expect(await images()).toEqual(Array(3).fill('registry.example/zkl:0.10.0'));
-  expect(await cluster.zkl('old-zkl-2', 'ls /')).toMatch(/kept.*later/s);
 });
 
 it('invalid policy: Helm fails, the log says why, and the Secret is unchanged', async () => {

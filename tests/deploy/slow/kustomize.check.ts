@@ -3,12 +3,10 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { Cleanup } from '../../support/cleanup.js';
-import { blocksOf, PATIENTLY, ROOT } from '../support.js';
+import { blocksOf, PATIENTLY } from '../support.js';
 import { startKubernetes, type TestKubernetes } from './test-kubernetes.js';
 import { SELECTED_NODE } from './zones.js';
 
-/** The commit of 0.9, the last release whose manifests were not generated from the chart. */
-const BEFORE_THE_CHART = 'cc16e62d';
 const APPLY = 'kubectl apply -k deploy/kubernetes/cluster';
 const ROLLOUT = 'kubectl rollout status statefulset/zkl';
 
@@ -96,20 +94,8 @@ describe('current manifests', () => {
   });
 });
 
-describe('earlier manifests', () => {
-  useCluster(
-    `git -C '${ROOT}' archive --prefix=earlier/ ${BEFORE_THE_CHART} deploy/kubernetes | tar -x`,
-    // With the same image, only a difference in the manifests can restart a pod.
-    'cp {.,earlier}/deploy/kubernetes/cluster/kustomization.yaml',
-    'cd earlier',
-    install.slice(0, install.indexOf(ROLLOUT)),
-    ROLLOUT,
-  );
-
-  it('over 0.9: the current files apply without a restart, and backups work', async () => {
-    await expectNoRestart(APPLY);
-    await cluster.type(backUp);
-  });
+describe('the manifests', () => {
+  useCluster(install.slice(0, install.indexOf(ROLLOUT)), ROLLOUT);
 
   it('adoption: Helm takes over without a restart, and can then upgrade', async () => {
     const image = await cluster.type('kubectl get pod zkl-0 -o jsonpath={.spec.containers[0].image}');

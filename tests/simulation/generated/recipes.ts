@@ -1,4 +1,4 @@
-/** Runs a function under each kind of recipe, with the client library of any release. */
+/** Runs a function under each kind of recipe. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type * as client from '@zkl/client-sdk';
 import type { Lock } from '@zkl/client-sdk/recipes/lock';
@@ -6,8 +6,6 @@ import type { Redlock } from '@zkl/redlock';
 import type { Kind } from './program.js';
 
 export type Sdk = typeof client & { readonly Lock: typeof Lock; readonly Redlock: typeof Redlock };
-export const SDK_ENTRIES = ['@zkl/client-sdk', '@zkl/redlock'];
-export const SDK_NAMES = { Lock: '@zkl/client-sdk/recipes/lock' };
 
 export type Body = (held: { readonly signal?: AbortSignal }) => Promise<void>;
 type Run = (sdk: Sdk, client: client.Client, name: string, body: Body) => Promise<unknown>;
@@ -25,8 +23,6 @@ export const RUN: Readonly<Record<Kind, Run>> = {
   redlock: (sdk, client, name, body) =>
     new sdk.Redlock(client, { retryCount: -1 }).using([name], 60_000, (signal) => body({ signal })),
   async schedule(sdk, client, name, body) {
-    // Release 0.5 has no schedules.
-    if (sdk.schedule === undefined) return undefined;
     let result: Promise<void> | undefined;
     let isOver = false;
     await using _ = sdk.schedule(client, name, { cron: '* * * * * *' }, (run) =>

@@ -1,10 +1,10 @@
 /** Runs the generated program of a seed in a simulated process, and injects its faults. */
 import { EventEmitter, once } from 'node:events';
-import { simulate, type Simulation } from '@zkl/testing/simulation';
+import { type Simulation } from '@zkl/testing/simulation';
 import * as clientSdk from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { Redlock } from '@zkl/redlock';
-import { Execution, type ExecutionEvents, type Frame, type Rule } from './execution.js';
+import { Execution, type ExecutionEvents, type Rule } from './execution.js';
 import { allUses, drawProgram, type Fault, type Program } from './program.js';
 import { RUN, type Sdk } from './recipes.js';
 import { simulateNewSeeds } from '../new-seeds.js';
@@ -33,30 +33,7 @@ export async function findBroken(sdk: Sdk, seeds: number, simulateSeeds = simula
   return [...found.values()];
 }
 
-/** The state of each use of a recipe in the program of a seed, at each fault and at the end. */
-export async function endingOf(sdk: Sdk, seed: number): Promise<{ atFaults: string[][]; atEnd: string[] }> {
-  let frames: readonly Frame[] = [];
-  const atFaults: string[][] = [];
-  const onFault = (now: readonly Frame[]): void => void atFaults.push(statesOf(now));
-  const options = { seed, ioTimeoutMs: 240_000 };
-  await simulate(async (sim) => void (frames = await run(sim, sdk, () => undefined, onFault)), options);
-  return { atFaults, atEnd: statesOf(frames) };
-}
-
-function statesOf(frames: readonly Frame[]): string[] {
-  return frames
-    .map(({ use, state, hasResolved, error, isUnfinished, isRecorded }) =>
-      JSON.stringify({ name: use.name, kind: use.kind, state, hasResolved, error, isUnfinished, isRecorded }),
-    )
-    .sort();
-}
-
-async function run(
-  sim: Simulation,
-  sdk: Sdk,
-  onBroken: ExecutionEvents['onBroken'],
-  onFault?: (frames: readonly Frame[]) => void,
-): Promise<readonly Frame[]> {
+async function run(sim: Simulation, sdk: Sdk, onBroken: ExecutionEvents['onBroken']): Promise<void> {
   const program = drawProgram(sim.seed);
   const { drainTimeoutMs, sessionTimeoutMs, faults } = program;
   const other = sim.cluster.client({ logger: false });
@@ -77,7 +54,6 @@ async function run(
     execution = new Execution(sdk, client, program, { onStep, onBroken });
     const stops = faults.map(async (fault) => {
       await untilDue(fault);
-      onFault?.(execution.frames);
       if (fault.kind === 'close') await execution.close();
       if (fault.kind !== 'kill') return;
       progress.emit('end');
@@ -93,15 +69,11 @@ async function run(
   });
 
   const hasEnded = await Promise.race([once(progress, 'end'), sim.sleep(SETTLE_MS)]);
-  if (!hasEnded) {
-    onBroken('a call never settles', 'app');
-    return execution.frames;
-  }
+  if (!hasEnded) return onBroken('a call never settles', 'app');
   await Promise.all([recovered, contention, sim.sleep(1_000)]);
   await checkZnodes(other, program, execution, onBroken);
   await sim.faults(1_000, ['kill']);
   await sim.sleep(300);
-  return execution.frames;
 }
 
 /** Resolves when the sessions from before the outage have expired. */

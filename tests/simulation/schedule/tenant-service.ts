@@ -5,8 +5,7 @@ import type { Simulation } from '@zkl/testing/simulation';
 import type { Random } from '@zkl/testing/virtual-time';
 import { running } from '../../../packages/testing/src/simulation/scheduler.js';
 
-/** Releases before 0.8 lack `scheduleEach`. */
-export type TenantSdk = Pick<typeof Sdk, 'createClient' | 'schedule'> & Partial<Pick<typeof Sdk, 'scheduleEach'>>;
+export type TenantSdk = Pick<typeof Sdk, 'createClient' | 'schedule' | 'scheduleEach'>;
 
 export const FOLDER = '/schedules/tenants';
 export const POLL_MS_MAX = 2_000;
@@ -81,20 +80,8 @@ export class TenantService {
   }
 
   #open(sdk: TenantSdk, client: Sdk.Client): (list: Sdk.JobDefinition[]) => void {
-    const jobs = sdk.scheduleEach?.(client, 'tenants', { attempts: 1 }, (run) => this.#work(run.name, run));
-    if (jobs !== undefined) return (list) => void jobs.set(list);
-    const open = new Map<string, { readonly cron: string; readonly job: Sdk.ScheduledJob }>();
-    return (list) => {
-      for (const [name, { cron, job }] of open) {
-        if (list.some((each) => each.name === name && each.cron === cron)) continue;
-        open.delete(name);
-        void job.close();
-      }
-      for (const { name, cron } of list.filter((each) => !open.has(each.name))) {
-        const job = sdk.schedule(client, name, { cron, path: FOLDER, attempts: 1 }, (run) => this.#work(name, run));
-        open.set(name, { cron, job });
-      }
-    };
+    const jobs = sdk.scheduleEach(client, 'tenants', { attempts: 1 }, (run) => this.#work(run.name, run));
+    return (list) => void jobs.set(list);
   }
 
   async #work(name: string, { scheduledAt, token, signal }: Sdk.ScheduledRun): Promise<void> {

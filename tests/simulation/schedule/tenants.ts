@@ -6,9 +6,16 @@ import { Random } from '@zkl/testing/virtual-time';
 import { expectFault } from '../support.js';
 import { FOLDER, POLL_MS_MAX, TenantService, type TenantSdk } from './tenant-service.js';
 
-/** The episodes that instances of 0.8 pass too. */
-export const EPISODES_0_8 = ['deploy', 'outage', 'edit', 'switchOff', 'offAndOn', 'clockBehind'] as const;
-export const EPISODES = [...EPISODES_0_8, 'shortList', 'invalidEdit'] as const;
+export const EPISODES = [
+  'deploy',
+  'outage',
+  'edit',
+  'switchOff',
+  'offAndOn',
+  'clockBehind',
+  'shortList',
+  'invalidEdit',
+] as const;
 type Episode = (typeof EPISODES)[number];
 
 const RARELY = '0 3 29 2 *';
