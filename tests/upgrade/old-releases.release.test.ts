@@ -27,3 +27,21 @@ it.each(OLD_RELEASES.filter(({ commit }) => isInHistory(commit)))(
     expect(await hasEqualStates(cluster)).toBe(true);
   },
 );
+
+const LAST_OLD = OLD_RELEASES.at(-1)!;
+
+it.skipIf(!isInHistory(LAST_OLD.commit))(
+  'a server refuses peers before release 0.13, and says what to do',
+  async () => {
+    await using cleanup = new Cleanup();
+    const old = await BuiltRelease.build(LAST_OLD);
+    cleanup.add(() => old.remove());
+    const cluster = await startRelease(cleanup, old.server);
+    await cluster.stop([3]);
+    const server = cluster.startProgram(3, process.env['ZKL_SERVER_PROGRAM']!);
+    await until('the refusal', () => `${server.stdout}${server.stderr}`.includes('stop all servers'));
+    expect(await cluster.client(3).cluster.status({ endpoint: cluster.endpoints[2]! })).toMatchObject({
+      serving: false,
+    });
+  },
+);

@@ -4,7 +4,6 @@ import { openDataFolder, readServerId } from '@zkl/log-store';
 import type { Result, ZnodeStateMachine } from '@zkl/state-machine';
 import type { Telemetry } from '@zkl/wire';
 import type { DigestCheckerDependencies } from './replica/digests/digest-checker.js';
-import type { UuidAssignerDependencies } from './replica/identity/uuid-assigner.js';
 import type { AdminSource } from './api/admin/admin-port.js';
 import type { RpcCalls } from './api/rpc/rpc-calls.js';
 import type { ZooKeeperModule } from './api/zookeeper/zookeeper-port.js';
@@ -12,7 +11,7 @@ import type { Logger } from './base/logger.js';
 import type { MemberAddress, Members } from './options/members.js';
 import type { ServerOptions } from './options/resolve-options.js';
 import type { PeerAddress } from './peer/connection/dial.js';
-import type { VersionRange } from './peer/messages/handshake-codec.js';
+import type { HandshakeHooks } from './peer/connection/handshake.js';
 import { memberLookup } from './peer/connection/member-lookup.js';
 import type { TcpPeerTransportOptions } from './peer/transport-options.js';
 import type { OnePortOptions } from './api/port/one-port.js';
@@ -45,16 +44,12 @@ export interface ServerDependencies {
   readonly onAddressWait?: ((stop: (() => Promise<void>) | undefined) => void) | undefined;
   /** Connects to another server. The socket emits `connect` or `error`. Default: TCP. */
   readonly connect?: ((address: MemberAddress) => Socket) | undefined;
-  /**
-   * The peer protocol versions to speak, for imitating another release. Default: this release's.
-   */
-  readonly peerVersions?: VersionRange | undefined;
+  /** Wraps the checks of the peer handshake, so that the simulator can plant a bug there. */
+  readonly aroundHandshake?: ((hooks: HandshakeHooks) => HandshakeHooks) | undefined;
   /**
    * The highest supported feature level, for imitating another release. Default: this release's.
    */
   readonly levelMax?: number | undefined;
-  /** Wraps the dependencies of the `UuidAssigner`, so that the simulator can plant a bug there. */
-  readonly aroundUuidAssigner?: ((known: UuidAssignerDependencies) => UuidAssignerDependencies) | undefined;
   /** Wraps the server's `Witness`, so that the simulator can observe it or plant a bug there. */
   readonly aroundWitness?: ((witness: WitnessUse) => WitnessUse) | undefined;
   /** Receives the dispatcher of RPCs, so that the simulator can make calls without HTTP/2. */
@@ -143,7 +138,6 @@ export function transportOptionsOf(
     acceptsNewMembers: options.acceptsNewMembers,
     reach: (address) => reach(dependencies, address),
     secret: options.peerSecret,
-    versions: dependencies.peerVersions,
     limits: dependencies.bounds?.peers,
   };
 }

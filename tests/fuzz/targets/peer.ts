@@ -102,7 +102,7 @@ function decodeAny(
     }
     case FRAME.forwardReply: {
       const meaning = decodeForwardReplies(cursor);
-      return { meaning, again: (writer) => encodeForwardReplies(writer, meaning, 2) };
+      return { meaning, again: (writer) => encodeForwardReplies(writer, meaning) };
     }
     case FRAME.touch: {
       const meaning = decodeTouch(cursor);
@@ -188,7 +188,7 @@ const frame = fc.oneof(
     .map((requests) => written((writer) => encodeForwards(writer, requests))),
   fc
     .array(fc.record({ request: u32, reply }), { maxLength: 5 })
-    .map((answers) => written((writer) => encodeForwardReplies(writer, answers, 2))),
+    .map((answers) => written((writer) => encodeForwardReplies(writer, answers))),
   fc.record({ batch: u32, touches }).map((batch) => written((writer) => encodeTouch(writer, batch))),
   fc
     .record({

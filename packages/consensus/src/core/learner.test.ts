@@ -115,10 +115,7 @@ describe('while a large message arrives', () => {
     return ctx.now;
   }
 
-  it.each([
-    ['for two synchronization timeouts more', [1, 2], 71],
-    ['no longer than usual for a leader of release 0.5', [0, 0], 8],
-  ])('a follower waits %s', (_title, pings, ticks) => {
+  it.each([['for two synchronization timeouts more', [1, 2], 71]])('a follower waits %s', (_title, pings, ticks) => {
     const ctx = deposed();
     const learner = serving(ctx);
     for (const barrier of pings)

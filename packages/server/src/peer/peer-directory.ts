@@ -45,7 +45,7 @@ export class PeerDirectory {
   }
 
   /** Whether an authenticated server may become a peer. */
-  admits(id: ServerId, info: HandshakeInfo | undefined): boolean {
+  admits(id: ServerId, info: HandshakeInfo): boolean {
     if (id === 0 || !this.takesRequestsFrom(id)) return false;
     if (this.#configured.has(id) || this.members.has(id)) return true;
     if (info === undefined) return false;
@@ -72,9 +72,9 @@ export class PeerDirectory {
   }
 
   /** Remembers the address of a peer whose connection was accepted. */
-  onConnected(id: ServerId, info: HandshakeInfo | undefined): void {
-    const address = this.#options.acceptsNewMembers === true ? dialable(info?.address) : undefined;
-    if (address !== undefined) this.#reported.set(id, { address: this.reach(address), zxid: info?.membersZxid });
+  onConnected(id: ServerId, info: HandshakeInfo): void {
+    const address = this.#options.acceptsNewMembers === true ? dialable(info.address) : undefined;
+    if (address !== undefined) this.#reported.set(id, { address: this.reach(address), zxid: info.membersZxid });
   }
 
   forget(id: ServerId): void {

@@ -2,7 +2,6 @@ import type { ServerId } from '@zkl/consensus';
 import type { Logger } from '../base/logger.js';
 import type { MemberAddress } from '../options/members.js';
 import type { PeerAddress } from './connection/dial.js';
-import type { VersionRange } from './messages/handshake-codec.js';
 import type { HandshakeHooks } from './connection/handshake.js';
 import type { PeerLimits } from './peer-limits.js';
 import type { PeerSecurity } from './connection/peer-security.js';
@@ -32,8 +31,6 @@ export interface TcpPeerTransportOptions {
   readonly logger: Logger;
   /** Overrides for timeouts and size limits. `PEER_LIMITS` has the defaults and valid ranges. */
   readonly limits?: PeerLimits | undefined;
-  /** The peer protocol versions to support. Default: `PEER_PROTOCOL_VERSIONS`. */
-  readonly versions?: VersionRange | undefined;
   /** Supplies and checks the handshake info. Default: every authenticated member is accepted. */
   readonly hooks?: HandshakeHooks | undefined;
   /** The bytes of znode data that this server can hold, sent to each peer. Default: unlimited. */

@@ -1,6 +1,5 @@
 import type { ServerId } from '@zkl/consensus';
 import type { ServerOptions } from '../options/resolve-options.js';
-import { VERSION_WITH_MEMBERS } from '../peer/connection/handshake.js';
 import type { ClusterView } from './cluster-view.js';
 import { hexOf } from './identity/ids.js';
 import { countingIds } from './members/counting-ids.js';
@@ -130,7 +129,7 @@ export class Protections {
     const value = Buffer.from(own, 'hex');
     for (const peer of membership.peers) transport.sendControl(peer, { case: 'protections', value });
     this.#check();
-    if (this.#reason === undefined || !transport.allSpeak(VERSION_WITH_MEMBERS)) return;
+    if (this.#reason === undefined) return;
     // Clients prefer the leader, and would keep returning to one that rejects them.
     const isStricterVoter = (id: ServerId): boolean =>
       membership.voters.includes(id) && (this.#reports.get(id) ?? '') > own;

@@ -131,7 +131,6 @@ export const WORLD_DESCRIPTIONS: BugDescriptions = {
   'promises-not-compared': 'Peers do not report the promises that a server has forgotten.',
   'ids-not-compared': "Peers accept a server that has another cluster's data.",
   'limits-not-compared': 'Peers accept a server that has different limits.',
-  'id-drawn-while-one-is-away': 'A leader assigns a cluster UUID to existing data without asking the other servers.',
   'snapshot-without-its-id': 'A server does not record the cluster UUID of a snapshot.',
   'id-told-before-it-is-committed':
     'A server adopts the cluster UUID when it is logged instead of when it is committed.',

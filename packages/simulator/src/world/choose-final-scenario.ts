@@ -17,10 +17,7 @@ import { cutOffWatch } from './stale-watch.js';
 /** With storage limits below this sum, a few dozen writes purge the log. */
 const PURGED_SOON_BYTES = 20_000;
 
-/**
- * Picks the final scenario that the settings ask for and allow. Runs with upgrades get none,
- * because release 0.1 does not detect these errors.
- */
+/** Picks the final scenario that the settings ask for and allow. */
 export function chooseFinalScenario(settings: WorldSettings): ((scenario: ScenarioContext) => Events) | undefined {
   const { reusesEpoch, finalScenario, logRetainedBytes, segmentBytes, snapshotEveryBytes, levels, upgrades } = settings;
   if (settings.focus !== undefined) return settings.focus === 'slowClient' ? contendWithSlowClient : undefined;

@@ -14,7 +14,6 @@ import { KnownAddresses } from './members/known-addresses.js';
 import { addressOf } from './shared-options.js';
 import type { WorldSettings } from './settings.js';
 import { plantInChannel } from './planted-channel.js';
-import { WithoutClusterUuid } from './planted-identity.js';
 import { SuspendableProcess } from './suspendable-process.js';
 
 /** The workload of a simulated client. */
@@ -104,8 +103,7 @@ export class WorldClient {
       const to = Number(/10\.0\.0\.(\d+)/.exec(url)?.[1]);
       const bufferedBytesMax = bounds.channelBytesMax;
       const { serverAt } = context;
-      const [usual, withoutUuid] = [context.makeHooks?.() ?? planted(to), new WithoutClusterUuid()];
-      const hooks = (): ChannelHooks => (serverAt(to)?.knowsClusterUuid === false ? withoutUuid : usual);
+      const hooks = context.makeHooks?.() ?? planted(to);
       return new SimulatedChannel(
         {
           process,
@@ -113,8 +111,8 @@ export class WorldClient {
           party,
           bufferedBytesMax,
           serverAt,
-          onSend: (server, message) => hooks().onSend(server, message),
-          onMessage: (server, message) => hooks().onMessage(server, message),
+          onSend: (server, message) => hooks.onSend(server, message),
+          onMessage: (server, message) => hooks.onMessage(server, message),
         },
         to,
       );

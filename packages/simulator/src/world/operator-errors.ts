@@ -7,7 +7,6 @@ import type { WorldClient } from './client.js';
 import type { WorldFaults } from './faults.js';
 import type { WorldMembers } from './members/world-members.js';
 import type { WorldNetwork } from './network.js';
-import { FIRST_RELEASE } from './releases.js';
 import type { WorldServer } from './server.js';
 import type { OperatorError, WorldSettings } from './settings.js';
 import type { Misconfiguration } from './shared-options.js';
@@ -112,20 +111,14 @@ export class OperatorErrors {
     return this.#context.servers.filter(({ isAbsent }) => !isAbsent);
   }
 
-  /**
-   * Whether all servers are healthy and connected. It is false while release 0.1 takes part in an
-   * upgrade, because that release detects no operator errors.
-   */
+  /** Whether all servers are healthy and connected. */
   #isStable(): boolean {
-    const { network, settings, members } = this.#context;
+    const { network, members } = this.#context;
     const servers = this.#present;
     // A copy from the time when a server was the only voter is a quorum, and cannot be detected.
     if (members !== undefined && (!members.operator.isStable || members.lists.committed.voters[0]!.length < 3))
       return false;
-    if (servers.length < 3 || network.isCut || !servers.every((server) => server.isHealthy)) return false;
-    return (
-      !settings.upgrades || servers.every(({ release, installed }) => Math.min(release, installed) > FIRST_RELEASE)
-    );
+    return servers.length >= 3 && !network.isCut && servers.every((server) => server.isHealthy);
   }
 
   #inject(operatorError: OperatorError, victim: WorldServer): boolean {

@@ -2,7 +2,6 @@ import { UNITS_PER_MS } from '@zkl/testing/virtual-time';
 import { PLANTED_LIVENESS_BUGS } from '../shared/liveness/planted-bugs.js';
 import type { PlantedBug } from '../shared/planted-bug.js';
 import { USUAL_BOUNDS } from './bounds.js';
-import { FIRST_RELEASE } from './releases.js';
 import { only, type WorldSettings } from './settings.js';
 import type { ZooKeeperSettings } from './zookeeper/settings.js';
 
@@ -89,12 +88,9 @@ const LONG_WRITE: Partial<WorldSettings> = {
 };
 /** Settings with frequent operator errors, and few other faults. */
 const WITH_OPERATOR_ERRORS: Partial<WorldSettings> = { servers: 3, operatorErrorEvery: 1_000, faultEvery: 4_000 };
-/** Clusters of release 0.1 that get their UUID while servers restart and logs are purged early. */
-const UPGRADED: Partial<WorldSettings> = {
+/** Level 0, whose snapshots lack the UUID, while servers restart and logs are purged early. */
+const AT_LEVEL_0: Partial<WorldSettings> = {
   servers: 3,
-  upgrades: true,
-  upgradesFrom: FIRST_RELEASE,
-  releaseEvery: 1_000,
   levels: false,
   safetyMs: 6_000,
   thinkMs: 5,
@@ -280,12 +276,11 @@ export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
     ...WITH_OPERATOR_ERRORS,
     operatorErrors: ['otherLimits'],
   }),
-  bug('id-drawn-while-one-is-away', 10, ['no-unexplained-end', 'no-unexpected-error', 'liveness'], UPGRADED, 5),
   bug(
     'snapshot-without-its-id',
     10,
     ['no-unexplained-end', 'no-unexpected-error', 'liveness'],
-    { ...UPGRADED, upgrades: false },
+    { ...AT_LEVEL_0, upgrades: false },
     15,
   ),
   bug('id-told-before-it-is-committed', 5, ['no-unexplained-end', 'liveness'], FIRST_LEADER_LOST),

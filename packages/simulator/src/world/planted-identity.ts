@@ -53,10 +53,21 @@ function idIn({ blocks }: LogWrite): string | undefined {
   return undefined;
 }
 
-/** Plants `id-drawn-while-one-is-away`: a leader assigns the cluster UUID without asking peers. */
-export function plantInUuidAssigner(bugs: ReadonlySet<string>): Pick<ServerDependencies, 'aroundUuidAssigner'> {
-  if (!bugs.has('id-drawn-while-one-is-away')) return {};
-  return { aroundUuidAssigner: (known) => ({ ...known, membership: { peers: [] }, allSpeak: () => true }) };
+/** Plants the bugs that turn off the checks in the handshake between servers. */
+export function plantInHandshake(bugs: ReadonlySet<string>): Pick<ServerDependencies, 'aroundHandshake' | 'levelMax'> {
+  if (!SILENT_SWITCHES.some((name) => bugs.has(name))) return {};
+  const hidden = { remembered: undefined, history: undefined, parent: undefined, epochs: [], digests: [] };
+  return {
+    levelMax: 0,
+    aroundHandshake: (hooks) => ({
+      localInfo: (to, isQuery) => ({
+        ...hooks.localInfo(to, isQuery),
+        ...hidden,
+        limits: { valueBytesMax: 0, sessionsMax: 0 },
+      }),
+      onPeerInfo: () => undefined,
+    }),
+  };
 }
 
 type Witness = Parameters<NonNullable<ServerDependencies['aroundWitness']>>[0];
@@ -121,9 +132,4 @@ function cleared<M extends Message>(message: M, defaults: Defaults): M {
       cleared(value as Message, defaults);
   }
   return message;
-}
-
-/** Whether a planted bug turns off the checks in the handshake between servers. */
-export function comparesNothing(bugs: ReadonlySet<string>): boolean {
-  return SILENT_SWITCHES.some((name) => bugs.has(name));
 }

@@ -10,8 +10,6 @@ export interface CallServer {
   readonly rpcCalls: RpcCalls | undefined;
   /** The number of unread bytes at which a stream to a client stops being writable. */
   readonly bufferedBytesMax: number;
-  /** False for release 0.1, which neither checks nor sends the cluster UUID. */
-  readonly knowsClusterUuid: boolean;
 }
 
 /** The size of a gRPC message's prefix: one byte of flags, and four for the length. */

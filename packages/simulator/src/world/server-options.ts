@@ -3,21 +3,19 @@ import type { LogFields, Logger } from '@zkl/server';
 import type { CreateServerOptions } from '@zkl/server/testing';
 import type { Trace } from '../shared/trace.js';
 import { placementOptions, type Placement } from './members/placement.js';
-import { THIRD_RELEASE } from './releases.js';
 import type { WorldServerContext } from './server-context.js';
 import { sharedOptions, type Misconfiguration } from './shared-options.js';
 
 interface ConfiguredServer {
   readonly id: number;
   readonly context: Pick<WorldServerContext<never>, 'settings' | 'trace'>;
-  readonly release: number;
   readonly operatorError: Misconfiguration | undefined;
   readonly placement: Placement | undefined;
 }
 
 /** The options with which a server is started next. */
 export function optionsOf(server: ConfiguredServer): CreateServerOptions {
-  const { id, release, operatorError, placement } = server;
+  const { id, operatorError, placement } = server;
   const { settings, trace } = server.context;
   const { servers, members, upgradeDelayMs, heartbeatMs, electionTimeoutMs } = settings;
   return {
@@ -27,7 +25,7 @@ export function optionsOf(server: ConfiguredServer): CreateServerOptions {
     peerSecret: 'the secret of a simulated cluster',
     metrics: false,
     reflection: false,
-    zookeeper: { enabled: settings.zookeeper !== undefined && release >= THIRD_RELEASE },
+    zookeeper: { enabled: settings.zookeeper !== undefined },
     logger: traceLogger(trace, id),
     timing: {
       tickMs: 25,

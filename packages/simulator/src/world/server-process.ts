@@ -2,7 +2,6 @@ import type { Zxid } from '@zkl/consensus';
 import type { RpcCalls, ServerOptions, ZklServer } from '@zkl/server/testing';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
 import type { VirtualProcess } from '@zkl/testing/virtual-time';
-import { FIRST_RELEASE } from './releases.js';
 import type { CallServer } from './server-connection.js';
 import type { WorldSettings } from './settings.js';
 
@@ -21,13 +20,11 @@ export class ServerProcess implements CallServer {
   /** Whether the server was removed or has asked to leave. It then stops announcing itself. */
   hasLeft = false;
   readonly number: number;
-  readonly knowsClusterUuid: boolean;
 
-  constructor(process: VirtualProcess, number: number, release: number, { streamBytesMax }: WorldSettings) {
+  constructor(process: VirtualProcess, number: number, { streamBytesMax }: WorldSettings) {
     this.process = process;
     this.number = number;
     this.bufferedBytesMax = streamBytesMax;
-    this.knowsClusterUuid = release !== FIRST_RELEASE;
   }
 
   /** The true time until this server may expire a session. Undefined unless it leads and has it. */

@@ -3,13 +3,7 @@ import type { Random } from '@zkl/testing/virtual-time';
 import type { SimulatedDisk } from '../shared/simulated-disk.js';
 import { WatchedLogStore, type LogStoreEvents } from '../shared/watched-log-store.js';
 import { plantInStore } from './planted-identity.js';
-import {
-  FifthReleaseStore,
-  FirstReleaseStore,
-  FourthReleaseStore,
-  SecondReleaseStore,
-  ThirdReleaseStore,
-} from './releases.js';
+import { PRESENT_RELEASE, PreviousReleaseStore } from './releases.js';
 import type { WorldSettings } from './settings.js';
 
 interface StoreParts {
@@ -32,8 +26,6 @@ export function makeServerStore(parts: StoreParts, events: LogStoreEvents): Watc
     logRetainedBytes: settings.logRetainedBytes,
     indexEveryBytes: 1_000,
   });
-  const Store =
-    [FirstReleaseStore, SecondReleaseStore, ThirdReleaseStore, FourthReleaseStore, FifthReleaseStore][release] ??
-    WatchedLogStore;
+  const Store = release < PRESENT_RELEASE ? PreviousReleaseStore : WatchedLogStore;
   return new Store(plantInStore(settings.plantedBugs, store), events, settings.plantedBugs);
 }

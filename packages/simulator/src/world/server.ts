@@ -3,12 +3,13 @@ import type { DiskOperation } from '@zkl/log-store';
 import { createServerIn, type ServerDependencies, type ZklServer } from '@zkl/server/testing';
 import type { Result, ZnodeStateMachine } from '@zkl/state-machine';
 import { VirtualProcess } from '@zkl/testing/virtual-time';
+import * as zookeeper from '@zkl/zookeeper';
 import { DurableLog } from '../shared/durable-log.js';
 import { SimulatedDisk } from '../shared/simulated-disk.js';
 import type { WatchedLogStore } from '../shared/watched-log-store.js';
 import type { Placement } from './members/placement.js';
 import { ObservedState } from './observed-state.js';
-import { FIRST_RELEASE, PRESENT_RELEASE, RELEASES } from './releases.js';
+import { PRESENT_RELEASE, PREVIOUS_RELEASE } from './releases.js';
 import { makeServerStore } from './server-store.js';
 import { withSmallLimits, ServerProcess } from './server-process.js';
 import { networkOf } from './server-network.js';
@@ -16,7 +17,7 @@ import { checkExit } from './server-exit.js';
 import { optionsOf } from './server-options.js';
 import type { Misconfiguration } from './shared-options.js';
 import { plantInEndpoint } from './planted-endpoint.js';
-import { comparesNothing, plantInUuidAssigner, plantInWitness } from './planted-identity.js';
+import { plantInHandshake, plantInWitness } from './planted-identity.js';
 import type { WorldServerContext } from './server-context.js';
 
 /** One simulated server. Its disk persists, while its process can be killed and restarted. */
@@ -31,7 +32,7 @@ export class WorldServer {
   wallOffsetMs = 0;
   /** The virtual time for each znode of a block that deletes several. */
   deleteMs = 0;
-  /** The running release, and the one that starts next, as indexes into `RELEASES`. */
+  /** The running release, and the one that starts next. */
   release: number;
   installed: number;
   /**
@@ -62,13 +63,7 @@ export class WorldServer {
     this.id = id;
     this.context = context;
     const { settings, machine } = context;
-    // These planted bugs use release 0.1, whose peer handshake detects no operator errors.
-    const isSilent = comparesNothing(settings.plantedBugs);
-    this.installed = this.release = isSilent
-      ? FIRST_RELEASE
-      : settings.upgrades
-        ? settings.upgradesFrom
-        : PRESENT_RELEASE;
+    this.installed = this.release = settings.upgrades ? PREVIOUS_RELEASE : PRESENT_RELEASE;
     this.clockRate = 1 + settings.skew * (2 * machine.random.fraction() - 1);
     this.disk = new SimulatedDisk(
       {
@@ -143,7 +138,7 @@ export class WorldServer {
     this.#changeRelease();
     const process = new VirtualProcess(`server ${this.id}`, machine, this.clockRate, settings.lateMax);
     process.wallOffsetMs = this.wallOffsetMs;
-    const run = new ServerProcess(process, ++this.#runs, this.release, settings);
+    const run = new ServerProcess(process, ++this.#runs, settings);
     this.run = run;
     process.soon(() => void this.#begin(run));
   }
@@ -270,9 +265,9 @@ export class WorldServer {
       },
       settle: (options) => withSmallLimits(options, settings),
       bounds: { ...settings.bounds.server, ...settings.work },
-      ...plantInUuidAssigner(settings.plantedBugs),
-      ...RELEASES[this.release],
-      ...(settings.levels ? {} : { levelMax: 0 }),
+      zookeeper,
+      levelMax: settings.levels ? this.release : 0,
+      ...plantInHandshake(settings.plantedBugs),
       onCalls: (rpcCalls) => (run.rpcCalls = plantInEndpoint(settings.plantedBugs, rpcCalls)),
       onAdmin: (admin) => (run.admin = admin),
       onDeadlines: (expiresInMs) => (run.expiresInMs = expiresInMs),

@@ -9,7 +9,6 @@ import { drawWorldMembers, type WorldMemberSettings } from './members/settings.j
 import type { WorldNetworkSettings } from './network.js';
 import { drawLeases, type LeaseSettings } from './lease-settings.js';
 import { drawPartitions, type PartitionSettings } from './partition-settings.js';
-import { FIFTH_RELEASE, FIRST_RELEASE, FOURTH_RELEASE, SECOND_RELEASE, THIRD_RELEASE } from './releases.js';
 import { drawStaleWatch, type StaleWatchSettings } from './stale-watch-settings.js';
 import { drawZooKeeper, type ZooKeeperSettings } from './zookeeper/settings.js';
 import { drawWork, type WorkSettings } from './work-settings.js';
@@ -173,8 +172,6 @@ export interface WorldSettings {
   readonly safetyMs: number;
   /** Whether servers are upgraded and downgraded during the simulation. See `WorldReleases`. */
   readonly upgrades: boolean;
-  /** The release on which a simulation with upgrades starts, as an index into `RELEASES`. */
-  readonly upgradesFrom: number;
   readonly releaseEvery: number;
   readonly upgradeDelayMs: number;
   /** Whether the cluster may raise its feature level. */
@@ -217,8 +214,6 @@ const FINAL_SCENARIOS = [
   undefined,
   undefined,
 ] as const;
-
-const EARLIER_RELEASES = [FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE, FOURTH_RELEASE, FIFTH_RELEASE];
 
 /** Derives the random settings of a simulation of whole servers and clients from its seed. */
 export function drawWorldSettings(seed: number, options: DrawWorldOptions = {}): WorldSettings {
@@ -279,7 +274,6 @@ export function drawWorldSettings(seed: number, options: DrawWorldOptions = {}):
     blockBytesMax: random.pick([200, 4_096, 1 << 16]),
     safetyMs: random.pick([2_000, 4_000, 8_000]),
     upgrades: random.chance(0.3),
-    upgradesFrom: new Random(seed, 2_903).pick(EARLIER_RELEASES),
     releaseEvery: UNITS_PER_TICK * later.pick([20, 60]),
     upgradeDelayMs: later.pick([500, 2_000, 60_000]),
     levels: later.chance(0.8),

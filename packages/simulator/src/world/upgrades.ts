@@ -1,6 +1,6 @@
 import { Random, type Machine } from '@zkl/testing/virtual-time';
 import { LEVEL_MAX } from '@zkl/wire';
-import { FIRST_RELEASE, firstReleaseFor, LAST_RELEASE, PRESENT_RELEASE } from './releases.js';
+import { firstReleaseFor, PRESENT_RELEASE, PREVIOUS_RELEASE } from './releases.js';
 import type { WorldFaults } from './faults.js';
 import type { WorldServer } from './server.js';
 import type { WorldSettings } from './settings.js';
@@ -19,7 +19,7 @@ const DELAY_WORTH_WAITING_MS = 5_000;
 /**
  * Simulates upgrades and downgrades. An operator installs another release on one server after the
  * other, in any order. It runs from the next restart, whether the operator or a fault causes that.
- * At most two releases run side by side. Once a data directory is prepared for a feature level,
+ * Once a data directory is prepared for a feature level,
  * releases without that level can no longer open it.
  */
 export class WorldReleases {
@@ -27,7 +27,7 @@ export class WorldReleases {
   /** A separate random stream, so that seeds without upgrades are not affected. */
   readonly #random: Random;
   /** The earliest release that can open all data directories. */
-  #earliest = FIRST_RELEASE;
+  #earliest = 0;
   #isFinishing = false;
   #isOver = false;
 
@@ -38,7 +38,7 @@ export class WorldReleases {
 
   /** Whether any server has prepared its data directory for a higher feature level. */
   get isPrepared(): boolean {
-    return this.#earliest > FIRST_RELEASE;
+    return this.#earliest > 0;
   }
 
   start(): void {
@@ -78,12 +78,10 @@ export class WorldReleases {
   }
 
   #install(server: WorldServer): void {
-    const { machine, settings, servers } = this.#context;
+    const { machine, settings } = this.#context;
     const release = server.installed + (this.#random.chance(0.6) ? 1 : -1);
-    if (release < FIRST_RELEASE || release > LAST_RELEASE) return;
+    if (release < PREVIOUS_RELEASE || release > PRESENT_RELEASE) return;
     if (release < this.#earliest && !this.#random.chance(TRIES_ANYWAY)) return;
-    const isNear = (other: number): boolean => Math.abs(other - release) <= 1;
-    if (!servers.every((other) => other === server || (isNear(other.release) && isNear(other.installed)))) return;
     server.installed = release;
     if (this.#random.chance(0.3)) return;
     if (this.#random.chance(0.7)) server.stop();

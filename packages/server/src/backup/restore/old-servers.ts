@@ -83,11 +83,11 @@ export class OldServers {
     const unreached: string[] = [];
     const running: string[] = [];
     for (const [at, [id, address]] of asked.entries()) {
-      const answer = answers[at];
+      const answer = answers[at]!;
       const who = `${id === UNKNOWN_ID ? 'the server' : `server ${id}`} at ${formatAddress(address)}`;
       if (answer instanceof PeerError && (NOT_RUNNING.has(answer.code) || (!this.#isStrict && isUnclear(answer)))) {
         if (address !== members.get(serverId)) unreached.push(who);
-      } else if (answer instanceof PeerError || !answer?.logRecovered || !answer.empty || answer.serving) {
+      } else if (answer instanceof PeerError || !answer.logRecovered || !answer.empty || answer.serving) {
         running.push(`${who} ${describe(answer, id)}`);
       }
     }
@@ -110,7 +110,7 @@ export class OldServers {
 
   async #probeWithRetry(id: ServerId, address: MemberAddress): Promise<ProbeResult> {
     const answer = await this.#probe(id, address);
-    if (answer instanceof PeerError || answer?.logRecovered !== false) return answer;
+    if (answer instanceof PeerError || answer.logRecovered !== false) return answer;
     await delay(STARTING_MS);
     return this.#probe(id, address);
   }
@@ -129,8 +129,7 @@ export class OldServers {
   }
 }
 
-/** The result of a probe. Undefined for a server of release 0.1, which sends no handshake info. */
-type ProbeResult = HandshakeInfo | PeerError | undefined;
+type ProbeResult = HandshakeInfo | PeerError;
 
 /**
  * Whether something accepted the connection but timed out or closed it during TLS. It may be a
@@ -146,7 +145,7 @@ function describe(answer: ProbeResult, id: ServerId): string {
       ? 'is still running'
       : `seems to be running, but cannot be queried: ${answer.message}. Stop the process at that address, or check the peer secret, the TLS files and clusterId`;
   }
-  if (answer?.history === undefined) return 'is still running';
+  if (answer.history === undefined) return 'is still running';
   const { serving, history, committed } = answer;
   return `is still ${serving ? 'serving' : 'running with'} ${describeUuid(history)}, up to ${formatZxid(committed)}`;
 }

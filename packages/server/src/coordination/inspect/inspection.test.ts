@@ -8,14 +8,13 @@ import { ownerUsage } from './owner-usage.js';
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
-const { COMPLETE, PARTIAL, EARLIER_RELEASE, NO_RESPONSE } = ClientsState;
+const { COMPLETE, PARTIAL, NO_RESPONSE } = ClientsState;
 const FULL_RESPONSE = { sessions: [{}, { expiresInMs: 7 }], clients: { state: PARTIAL } };
 
 it.each([
   ['responds', true, 3, FULL_RESPONSE, [2, PARTIAL, { expiresInMs: 7 }]],
-  ['knows nothing', true, 3, { sessions: [] }, [2, EARLIER_RELEASE, { code: 'NO_LEADER' }]],
+  ['knows nothing', true, 3, { sessions: [] }, [2, NO_RESPONSE, { code: 'NO_LEADER' }]],
   ['is silent', true, 3, undefined, [1, NO_RESPONSE, { outcome: 'unknown' }]],
-  ['is of an earlier release', true, 2, FULL_RESPONSE, [1, EARLIER_RELEASE, { code: 'UNIMPLEMENTED' }]],
   ['is disconnected', false, 3, FULL_RESPONSE, [1, NO_RESPONSE, { code: 'NO_LEADER' }]],
   ['has never connected', false, 0, FULL_RESPONSE, [1, NO_RESPONSE, { code: 'NO_LEADER' }]],
 ])('a follower reports a leader that %s', async (_, connected, levelMax, response, expected) => {

@@ -1,5 +1,5 @@
 import { create } from '@bufbuild/protobuf';
-import { formatZxid, type ServerId, type Zxid } from '@zkl/consensus';
+import { formatZxid, type Zxid } from '@zkl/consensus';
 import {
   ClientsState,
   ServerClientsSchema,
@@ -20,8 +20,6 @@ import { RecentActivity } from './recent-activity.js';
 
 /** How long a report waits for a member that is paused or overloaded. */
 const REPORT_WAIT_MS = 300;
-/** Releases that do not support this feature level ignore queries. */
-const LEVEL_OF_QUERIES = 3;
 /** The owners that one server reports. */
 const OWNERS_MAX = 200;
 const NO_RESPONSE = outcomeUnknown(
@@ -64,9 +62,7 @@ export class Inspection {
 
   /** Returns the responses of this server and of the members that respond in time. */
   async queryAll(query: PeerQuery): Promise<PeerResponse[]> {
-    const peers = this.#replica.levels.members.filter(
-      ({ connected, levelMax }) => connected && levelMax >= LEVEL_OF_QUERIES,
-    );
+    const peers = this.#replica.levels.members.filter(({ connected }) => connected);
     const responses = await Promise.all([
       this.#respondWithReport(query),
       ...peers.map(({ id }) => this.#queries.send(id, query, REPORT_WAIT_MS)),
@@ -77,12 +73,13 @@ export class Inspection {
   /** Returns the owners of each member, or why they are missing. */
   listClients(): Promise<ServerClients[]> {
     const { levels, membership } = this.#replica;
-    const ask = async ({ id, connected, levelMax }: (typeof levels.members)[number]): Promise<ServerClients> => {
+    const ask = async ({ id, connected }: (typeof levels.members)[number]): Promise<ServerClients> => {
       if (id === membership.selfId) return this.#ownClients();
-      const isOld = connected && levelMax < LEVEL_OF_QUERIES;
-      const response = connected && !isOld && (await this.#queries.send(id, { clients: true }, QUERY_TIMEOUT_MS / 2));
-      const state = isOld || response ? ClientsState.EARLIER_RELEASE : ClientsState.NO_RESPONSE;
-      return (response ? response.clients : undefined) ?? create(ServerClientsSchema, { serverId: id, state });
+      const response = connected && (await this.#queries.send(id, { clients: true }, QUERY_TIMEOUT_MS / 2));
+      return (
+        (response ? response.clients : undefined) ??
+        create(ServerClientsSchema, { serverId: id, state: ClientsState.NO_RESPONSE })
+      );
     };
     return Promise.all(levels.allMembers.map(ask));
   }
@@ -105,7 +102,6 @@ export class Inspection {
     const query = { sessionIds: [zxidToBigint(session)], end: true };
     const leader = levels.allMembers.find(({ id }) => id === view.leaderId);
     if (leader?.connected !== true) return rejected('NO_LEADER');
-    if (leader.levelMax < LEVEL_OF_QUERIES) return earlierRelease(leader.id);
     const response =
       leader.id === membership.selfId
         ? this.#respond(query)
@@ -153,9 +149,4 @@ export class Inspection {
     if (clients === true) return { sessions, clients: this.#ownClients() };
     return { sessions };
   }
-}
-
-function earlierRelease(leaderId: ServerId): Failure {
-  const message = `The leader, server ${leaderId}, runs a release that cannot end sessions, so nothing was changed. Upgrade that server first.`;
-  return rejected('UNIMPLEMENTED', { message });
 }

@@ -35,7 +35,7 @@ export interface LeaderStages {
  * last statement to the first: gate, session endings, data limit, join batcher, consensus node.
  */
 export function leaderStages(replica: Replica, dependencies: LeaderStagesDependencies): LeaderStages {
-  const { state, node, levels, transport } = replica;
+  const { state, node, levels } = replica;
   const { logger, isLeading, onEnding, measures } = dependencies;
   const toNode: Propose = (operation, done) => node.propose(operation, levels.whilePending(operation, done));
   const joins = new JoinBatcher(state, node, measures?.timingCommits(toNode) ?? toNode, dependencies.joinWaitMs);
@@ -51,7 +51,6 @@ export function leaderStages(replica: Replica, dependencies: LeaderStagesDepende
     propose: joins.propose,
     onEnding,
     togetherMax: dependencies.ephemeralsTogetherMax,
-    mayStep: () => transport.allSpeak(2),
   });
   const gate = new ProposalGate({
     propose: joins.propose,

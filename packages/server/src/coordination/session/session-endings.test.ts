@@ -11,7 +11,6 @@ import { SessionEndings } from './session-endings.js';
 class Leaders {
   readonly tree = new TestTree();
   readonly ended: Zxid[] = [];
-  mayStep = true;
   endings = this.#lead();
   gate = this.#gate();
   /** Proposals that are still taken. */
@@ -28,7 +27,6 @@ class Leaders {
       propose: (operation, done) => this.#propose(operation, done),
       onEnding: (session) => this.ended.push(session),
       togetherMax: 3,
-      mayStep: () => this.mayStep,
     });
   }
 
@@ -125,15 +123,6 @@ describe('the end of a session', () => {
     expect(await closed).toMatchObject({ kind: 'applied', result: { kind: 'sessionClosed', deleted: 3 } });
     expect(leaders.deletions()).toEqual([['/e/7'], ['/e/6'], ['/e/5'], ['/e/4'], ['/e/3'], ['/e/0', '/e/1', '/e/2']]);
     expect(leaders.endings.size).toBe(0);
-  });
-
-  it('takes everything at once while a server may lead next that would not go on with it', async () => {
-    const leaders = new Leaders();
-    leaders.endings.begin();
-    leaders.mayStep = false;
-    const session = leaders.open(8);
-    expect(await leaders.send({ kind: 'sessionClose' }, session)).toMatchObject({ result: { deleted: 8 } });
-    expect(leaders.deletions()).toHaveLength(1);
   });
 
   it('answers what is more than may wait without a claim', async () => {

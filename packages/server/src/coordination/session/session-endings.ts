@@ -16,8 +16,6 @@ export interface SessionEndingsDependencies {
    * Maximum number of ephemeral znodes that are deleted together with their session, in one zxid.
    */
   readonly togetherMax: number;
-  /** Whether every possible next leader runs a release that can resume a stepwise session end. */
-  readonly mayStep: () => boolean;
 }
 
 interface Write {
@@ -140,8 +138,8 @@ export class SessionEndings {
   /** Whether the session is being ended in steps, or would be if it ended now. */
   endsInSteps(session: Zxid): boolean {
     if (this.#endings.get(session) !== undefined) return true;
-    const { state, togetherMax, mayStep } = this.#dependencies;
-    return (state.session(session)?.ephemerals ?? 0) > togetherMax && mayStep();
+    const { state, togetherMax } = this.#dependencies;
+    return (state.session(session)?.ephemerals ?? 0) > togetherMax;
   }
 
   #start(session: Zxid, last: Write): void {

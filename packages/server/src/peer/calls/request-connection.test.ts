@@ -114,7 +114,6 @@ describe('a member request', () => {
     ['under an id when neither side has a secret', secretless, secretless, 2, /accepts no new members/],
     ['from another cluster', {}, { clusterId: 'other' }, 0, /belongs to "other"/],
     ["under the server's own id", {}, {}, 1, /both have id 1/],
-    ['by a server of release 0.2', { versions: { min: 1, max: 2 } }, {}, 0, /upgrade all servers first/],
   ])('is refused %s', async (_, ofServer, ofCaller, id, message) => {
     const server = await serverThatReplies(1, done, ofServer);
     const reply = await (await joiner(ofCaller, id)).transport.askLeader([at(server)], ANNOUNCE, NEVER);

@@ -81,11 +81,7 @@ describe('the handshake', () => {
     ['UNKNOWN_SERVER', { id: 1 }, /server that it dialled both have id 1/],
     ['BAD_PROOF', { secret: 'another' }, /set the same peer secret/],
     ['BAD_PROOF', { secret: '' }, /set the same peer secret/],
-    [
-      'VERSION_MISMATCH',
-      { versions: { min: 5, max: 6 } },
-      /one server supports versions 1 to 4, the other versions 5 to 6/,
-    ],
+    ['VERSION_MISMATCH', { versions: { min: 5, max: 6 } }, /one server supports version 4, the other versions 5 to 6/],
   ];
   it.each(wrong)('refuses with %s, and says why on both sides', async (code, override, text) => {
     const cluster = await open();

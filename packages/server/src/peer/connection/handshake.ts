@@ -23,17 +23,8 @@ import {
 import { PeerError } from '../peer-error.js';
 import type { PeerSecrets, PeerSecurity } from './peer-security.js';
 
-/**
- * The peer protocol versions that this release supports. Version 2 added, among other things, the
- * exchange of handshake info, the `dataLimit` frame, and `memoryFull` as a reason for refusing a
- * forwarded write. Version 3 added request connections and the successor in `leaving`. Version 4
- * added the control messages with which a stopping voter transfers its vote.
- */
-export const PEER_PROTOCOL_VERSIONS: VersionRange = { min: 1, max: 4 };
-/** The first peer protocol version that supports membership changes. */
-export const VERSION_WITH_MEMBERS = 3;
-/** The first peer protocol version in which members report their connections and their stop. */
-export const VERSION_WITH_REPORTS = 4;
+/** The peer protocol versions that this release supports. */
+export const PEER_PROTOCOL_VERSIONS: VersionRange = { min: 4, max: 4 };
 
 /** The identity and credentials that this server presents in the peer handshake. */
 export interface LocalIdentity extends PeerSecurity {
@@ -45,18 +36,15 @@ export interface LocalIdentity extends PeerSecurity {
    * handshake.
    */
   readonly secret: string;
-  versions: VersionRange;
+  readonly versions: VersionRange;
   /** Random bytes generated when the transport is created, so that peers can detect a restart. */
   readonly incarnation: Buffer;
   /** Whether an authenticated server may become a peer. */
-  isMember(id: ServerId, info: HandshakeInfo | undefined): boolean;
+  isMember(id: ServerId, info: HandshakeInfo): boolean;
   readonly hooks: HandshakeHooks;
 }
 
-/**
- * Callbacks that supply this server's handshake info and check the peer's. Handshake info is
- * exchanged from peer protocol version 2 on.
- */
+/** Callbacks that supply this server's handshake info and check the peer's. */
 export interface HandshakeHooks {
   /**
    * Returns the handshake info to send to server `to`. `isQuery` is true if this server only wants
@@ -76,7 +64,7 @@ export interface HandshakeHooks {
    * Called before a snapshot is received from a peer. Resolves once the metadata that snapshots do
    * not contain has been stored from the peer's handshake info.
    */
-  beforeSnapshot?(theirs: HandshakeInfo | undefined): Promise<void>;
+  beforeSnapshot?(theirs: HandshakeInfo): Promise<void>;
 }
 
 /** What the handshake established about the peer. */
@@ -85,13 +73,12 @@ export interface RemoteIdentity {
   /** A random hex string that changes whenever the peer restarts. */
   readonly incarnation: string;
   readonly version: number;
-  /** The peer's handshake info. Undefined in protocol version 1, which does not exchange it. */
-  readonly info: HandshakeInfo | undefined;
+  readonly info: HandshakeInfo;
 }
 
 /**
- * Performs the dialling side of the handshake: hello, challenge, proof, handshake info (from
- * version 2 on) and welcome. The dialling server proves its knowledge of the secret first, so that
+ * Performs the dialling side of the handshake: hello, challenge, proof, handshake info and
+ * welcome. The dialling server proves its knowledge of the secret first, so that
  * an attacker learns nothing about the secret by connecting to a server.
  *
  * Rejects with a `PeerError`, after which the caller must close the connection.
@@ -104,9 +91,8 @@ export async function dialHandshake(
   isQuery = false,
 ): Promise<RemoteIdentity> {
   const isRequest = purpose.kind === 'request';
-  const versions = isRequest ? { min: VERSION_WITH_MEMBERS, max: PEER_PROTOCOL_VERSIONS.max } : local.versions;
   const hello = encodeHello({
-    versions,
+    versions: local.versions,
     clusterId: local.clusterId,
     from: local.id,
     to,
@@ -118,22 +104,18 @@ export async function dialHandshake(
   const cursor = expect(await frames.nextFrame(), FRAME.challenge);
   const challenge = decodeChallenge(cursor);
   if (challenge.server !== to && !isRequest) throw wrongServer(to, challenge.server);
-  const version = commonVersion(versions, { min: challenge.version, max: challenge.version });
+  const version = commonVersion(local.versions, { min: challenge.version, max: challenge.version });
   const transcript = [hello.frame.subarray(4), cursor.frame, frames.binding];
   const [secret] = secretsOf(local);
   const ownProof = encodeProof('proof', proofOf(secret, 'dialler', transcript));
   const remote = { id: challenge.server, incarnation: challenge.incarnation.toString('hex'), version };
-  let info: HandshakeInfo | undefined;
-  if (version < 2) frames.write([ownProof]);
-  else {
-    const key = (role: HandshakeInfoKey['role']): HandshakeInfoKey => ({ secret, role, transcript });
-    frames.write([ownProof, encodeHandshakeInfo(local.hooks.localInfo(to, isQuery), key('dialler'))]);
-    info = decodeHandshakeInfo(expect(await frames.nextFrame(), FRAME.handshakeInfo), key('acceptor'));
-    const refusal = isRequest ? undefined : local.hooks.onPeerInfo(to, info, true);
-    // A query returns the peer's info even on a mismatch, because the caller wants to see what
-    // differs.
-    if (refusal !== undefined && !isQuery) throw refusal;
-  }
+  const key = (role: HandshakeInfoKey['role']): HandshakeInfoKey => ({ secret, role, transcript });
+  frames.write([ownProof, encodeHandshakeInfo(local.hooks.localInfo(to, isQuery), key('dialler'))]);
+  const info = decodeHandshakeInfo(expect(await frames.nextFrame(), FRAME.handshakeInfo), key('acceptor'));
+  const refusal = isRequest ? undefined : local.hooks.onPeerInfo(to, info, true);
+  // A query returns the peer's info even on a mismatch, because the caller wants to see what
+  // differs.
+  if (refusal !== undefined && !isQuery) throw refusal;
   if (isQuery) return { ...remote, info };
   const proof = decodeProof(expect(await frames.nextFrame(), FRAME.welcome));
   if (!timingSafeEqual(proof, proofOf(secret, 'acceptor', transcript))) throw badProof(remote.id, frames);
@@ -160,10 +142,6 @@ export async function acceptHandshake(frames: FrameSocket, local: LocalIdentity)
   const hello = decodeHello(helloCursor, versions);
   checkHello(hello, local);
   const isRequest = hello.purpose.kind === 'request';
-  if (isRequest && version < VERSION_WITH_MEMBERS) throw helloCursor.fault(`version ${version} has no requests`);
-  // From version 2 on, membership is checked after the handshake info is exchanged, so that a
-  // server with a different member list can see the difference.
-  if (version < 2) checkMember(hello.from, undefined, local);
   const challenge = encodeChallenge({
     version,
     server: local.id,
@@ -177,17 +155,15 @@ export async function acceptHandshake(frames: FrameSocket, local: LocalIdentity)
   // rest of the handshake.
   const secret = secretsOf(local).find((known) => timingSafeEqual(proof, proofOf(known, 'dialler', transcript)));
   if (secret === undefined) throw badProof(hello.from, frames);
-  let info: HandshakeInfo | undefined;
-  if (version >= 2) {
-    const key = (role: HandshakeInfoKey['role']): HandshakeInfoKey => ({ secret, role, transcript });
-    info = decodeHandshakeInfo(expect(await frames.nextFrame(), FRAME.handshakeInfo), key('dialler'));
-    frames.write([encodeHandshakeInfo(local.hooks.localInfo(hello.from, false), key('acceptor'))]);
-    // The sender of a request does not become a peer. The leader checks it before it lists it.
-    const refusal = isRequest ? undefined : local.hooks.onPeerInfo(hello.from, info, false);
-    if (info.isQuery) return undefined;
-    if (refusal !== undefined) throw refusal;
-    if (!isRequest) checkMember(hello.from, info, local);
-  }
+  const key = (role: HandshakeInfoKey['role']): HandshakeInfoKey => ({ secret, role, transcript });
+  const info = decodeHandshakeInfo(expect(await frames.nextFrame(), FRAME.handshakeInfo), key('dialler'));
+  frames.write([encodeHandshakeInfo(local.hooks.localInfo(hello.from, false), key('acceptor'))]);
+  // The sender of a request does not become a peer. The leader checks it before it lists it.
+  const refusal = isRequest ? undefined : local.hooks.onPeerInfo(hello.from, info, false);
+  if (info.isQuery) return undefined;
+  if (refusal !== undefined) throw refusal;
+  // This comes last, so that a server with a different member list can see the difference.
+  if (!isRequest) checkMember(hello.from, info, local);
   return {
     id: hello.from,
     incarnation: hello.incarnation.toString('hex'),
@@ -228,7 +204,7 @@ function checkHello(hello: Hello, local: LocalIdentity): void {
   }
 }
 
-function checkMember(from: ServerId, info: HandshakeInfo | undefined, local: LocalIdentity): void {
+function checkMember(from: ServerId, info: HandshakeInfo, local: LocalIdentity): void {
   if (local.isMember(from, info)) return;
   throw new PeerError(
     'UNKNOWN_SERVER',

@@ -27,10 +27,8 @@ export const HANDSHAKE_FRAME_BYTES_MAX = 2_048;
 /**
  * The wire numbers of the frame kinds. A number is never reused for a different kind.
  *
- * - Kinds 6 and 69 to 75 require protocol version 2. `dataLimit` is the first frame after the
- *   handshake. `control` is for infrequent messages, and never on the write path.
- * - Kinds 76 and 77 require version 3, and occur only on a request connection.
- * - A `leaving` frame has a successor only from feature level 3.
+ * `dataLimit` is the first frame after the handshake. `control` is for infrequent messages, and
+ * never on the write path. Kinds 76 and 77 occur only on a request connection.
  */
 export const FRAME = {
   hello: 1,

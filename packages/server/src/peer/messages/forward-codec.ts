@@ -32,7 +32,6 @@ const REASON_NUMBERS: Readonly<Record<ProposalRefusal, number>> = {
   leaving: 2,
   overloaded: 3,
   diskFull: 4,
-  // The following reasons were added in peer protocol version 2.
   memoryFull: 5,
   levelTooLow: 6,
 };
@@ -54,25 +53,16 @@ export function decodeForwards(cursor: FrameCursor): readonly ForwardRequest[] {
 
 /**
  * Encodes the replies to forwarded writes into as few frames as the batch size limit allows.
- * `version` is the peer protocol version of the receiver.
  */
-export function encodeForwardReplies(writer: FrameWriter, answers: readonly ForwardAnswer[], version: number): void {
+export function encodeForwardReplies(writer: FrameWriter, answers: readonly ForwardAnswer[]): void {
   writeBatches(writer, FRAME.forwardReply, answers, answerBytes, ({ request, reply }) => {
     writer.u32(request);
     writer.u8(REPLIES.indexOf(reply.kind));
-    if (reply.kind === 'refused') writer.u8(REASON_NUMBERS[reasonIn(version, reply.reason)]);
+    if (reply.kind === 'refused') writer.u8(REASON_NUMBERS[reply.reason]);
     if (reply.kind !== 'result') return;
     writer.u32(reply.result.byteLength);
     writer.bytes(reply.result);
   });
-}
-
-/**
- * Maps refusal reasons that protocol version 1 lacks to `diskFull`, the only reason for which a
- * version 1 peer does not retry the write.
- */
-function reasonIn(version: number, reason: ProposalRefusal): ProposalRefusal {
-  return version < 2 && (reason === 'memoryFull' || reason === 'levelTooLow') ? 'diskFull' : reason;
 }
 
 export function decodeForwardReplies(cursor: FrameCursor): readonly ForwardAnswer[] {

@@ -212,7 +212,7 @@ describe('forwarded writes as frames', () => {
         const writer = new FrameWriter();
         encodeForwards(writer, asked);
         const askedFrames = framesOf(Buffer.concat(writer.take()), [1 << 20]);
-        encodeForwardReplies(writer, answered, 2);
+        encodeForwardReplies(writer, answered);
         const answeredFrames = framesOf(Buffer.concat(writer.take()), [1 << 20]);
         const plain = (bytes: Uint8Array): number[] => [...bytes];
         expect(

@@ -21,7 +21,6 @@ interface Waiting {
 export class Forwarding {
   readonly #frames: FrameSocket;
   readonly #limits: ResolvedPeerLimits;
-  readonly #version: number;
   /** Writes that were sent and await a reply, by request id, oldest first. */
   readonly #waiting = new Map<number, Waiting>();
   #queued: (ForwardRequest & Waiting)[] = [];
@@ -36,11 +35,9 @@ export class Forwarding {
 
   /**
    * @param frames - The outgoing connection, which carries both requests and replies.
-   * @param version - The peer protocol version negotiated with the peer.
    */
-  constructor(frames: FrameSocket, limits: ResolvedPeerLimits, version: number) {
+  constructor(frames: FrameSocket, limits: ResolvedPeerLimits) {
     this.#frames = frames;
-    this.#version = version;
     this.#limits = limits;
   }
 
@@ -169,7 +166,7 @@ export class Forwarding {
       const answers = this.#answers;
       this.#answers = [];
       if (this.#ended || answers.length === 0) return;
-      encodeForwardReplies(this.#frames.writer, answers, this.#version);
+      encodeForwardReplies(this.#frames.writer, answers);
       this.#frames.flushSoon();
     });
   }

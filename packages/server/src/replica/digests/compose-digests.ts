@@ -14,7 +14,6 @@ export function composeDigests(
     membership,
     logger,
     status: () => node.status,
-    understands: (peer) => transport.versionOf(peer) >= 2,
     send: (to, message) => transport.sendDigest(to, message),
     sendReport: (to, point, witness) => {
       const value = create(peerV1.DigestReportSchema, { state: statePointToMessage(point), witness });

@@ -24,16 +24,12 @@ class Server {
   readonly ring = new DigestRing();
   readonly marks: DigestChecker;
   readonly witness = new Witness({});
-  /** Whether it neither sends nor reads the messages about witnesses, like release 0.2. */
-  isOld = false;
   state = 0;
   leader = 1;
   epoch = 1;
 
   constructor(id: ServerId, cluster: Map<ServerId, Server>) {
     this.id = id;
-    const newer = (to: ServerId): DigestChecker | undefined =>
-      this.isOld || cluster.get(to)?.isOld === true ? undefined : cluster.get(to)?.marks;
     this.marks = new DigestChecker({
       membership: new Membership(id, new Map([1, 2, 3].map((port) => [port, { host: 'localhost', port }]))),
       ring: this.ring,
@@ -41,16 +37,9 @@ class Server {
       memory: this.memory,
       logger: silentLogger,
       status: () => this.#status(cluster),
-      understands: () => true,
-      send: (to, word) => {
-        const receiver = cluster.get(to);
-        if (receiver?.isOld === true && word.kind === 'answer' && word.digest !== undefined) {
-          receiver.marks.onReport(id, { zxid: word.zxid, digest: word.digest }, true);
-        }
-        receiver?.marks.onMessage(id, word);
-      },
-      sendReport: (to, point, isWitness) => newer(to)?.onReport(id, point, isWitness),
-      sendConfirmed: (to, point) => newer(to)?.onConfirmed(id, point),
+      send: (to, word) => cluster.get(to)?.marks.onMessage(id, word),
+      sendReport: (to, point, isWitness) => cluster.get(to)?.marks.onReport(id, point, isWitness),
+      sendConfirmed: (to, point) => cluster.get(to)?.marks.onConfirmed(id, point),
       onDurable: (_leader, _epoch, durable) => this.durable.push(durable),
       onDiverged: (epoch) => (this.divergedIn = epoch),
       resync: (options) => this.begun.push(options),
@@ -115,27 +104,13 @@ describe('DigestChecker', () => {
     expect(servers.map(({ begun }) => begun.length > 0)).toEqual([true, false, false]);
   });
 
-  it.each<[string, number[]]>([
-    ['all servers run this release', []],
-    ['the leader runs release 0.2', [0]],
-    ['the copy runs release 0.2', [2]],
-  ])('keeps the right state against a wrong leader and its copy when %s', async (_name, old) => {
+  it('keeps the right state against a wrong leader and its copy', async () => {
     const { servers, run } = start();
-    for (const at of old) servers[at]!.isOld = true;
-    if (!servers[2].isOld) await servers[2].marks.beforeSnapshot();
+    await servers[2].marks.beforeSnapshot();
     servers[0].state = servers[2].state = 7;
     run(10, 1);
     expect(servers.flatMap(({ begun }) => begun)).toEqual([]);
     expect(servers[1].memory.verdict).toBe('undecided');
-  });
-
-  it('lets a leader with release 0.2 repair servers that were just upgraded', () => {
-    const { servers, run } = start(false);
-    servers[0].isOld = true;
-    servers[0].witness.confirm();
-    servers[2].state += 1;
-    run(5, 1);
-    expect(servers.map(({ begun }) => begun.length > 0)).toEqual([false, false, true]);
   });
 
   it('makes copies witnesses when all agree, so that a later fault is repaired', async () => {

@@ -31,12 +31,10 @@ export interface DigestCheckerDependencies {
   readonly memory: StateMemory;
   readonly logger: Logger;
   readonly status: () => NodeStatus;
-  /** Whether a peer's protocol version supports digest messages. */
-  readonly understands: (peer: ServerId) => boolean;
   readonly send: (to: ServerId, message: DigestMessage) => void;
-  /** Sends the leader a digest, and whether the state is a witness. Release 0.2 ignores it. */
+  /** Sends the leader a digest, and whether the state is a witness. */
   readonly sendReport: (to: ServerId, point: StatePoint, isWitness: boolean) => void;
-  /** Notifies a follower that this digest is right. Release 0.2 ignores it. */
+  /** Notifies a follower that this digest is right. */
   readonly sendConfirmed: (to: ServerId, point: StatePoint) => void;
   /** Reports the zxid up to which the leader's log is durable. Digest messages carry it as well. */
   readonly onDurable: (leader: ServerId, epoch: number, durable: Zxid) => void;
@@ -108,7 +106,7 @@ export class DigestChecker {
     else this.#onOrder(from, message);
   }
 
-  /** Called on the leader with a follower's digest. It precedes the follower's `answer`. */
+  /** Called on the leader with a follower's digest. */
   onReport(from: ServerId, point: StatePoint, isWitness: boolean): void {
     this.#comparator?.onAnswer(from, { ...point, isWitness });
   }
@@ -135,15 +133,12 @@ export class DigestChecker {
   }
 
   #step({ epoch, durable, peers }: NodeStatus): void {
-    const { membership, ring, witness, send, understands } = this.#dependencies;
+    const { membership, ring, witness, send } = this.#dependencies;
     if (this.#comparator === undefined || this.#comparedEpoch !== epoch)
       this.#comparator = new DigestComparator(membership, witness);
     this.#comparedEpoch = epoch;
     const comparator = this.#comparator;
-    const synced = peers
-      .filter((peer) => peer.synced && membership.members.has(peer.id))
-      .map((peer) => ({ ...peer, answers: understands(peer.id) }));
-    const asked = synced.filter(({ answers }) => answers);
+    const synced = peers.filter((peer) => peer.synced && membership.members.has(peer.id));
     const before = comparator.result;
     const order = comparator.step(synced, (after) => ring.toCompare(after?.zxid));
     if (comparator.result !== before) this.#confirm(comparator.result);
@@ -155,7 +150,7 @@ export class DigestChecker {
     }
     const { point } = comparator;
     if (point === undefined) return;
-    for (const peer of asked) {
+    for (const peer of synced) {
       const verdict = comparator.result.verdicts.get(peer.id) ?? 'unknown';
       send(peer.id, { kind: 'mark', epoch, point, durable, verdict });
     }
@@ -179,10 +174,8 @@ export class DigestChecker {
     ring.whenAt(zxid, (digest) => {
       if (this.#isSilent) return;
       this.#answer = { zxid, digest };
-      if (digest !== undefined) sendReport(from, { zxid, digest }, witness.isWitness === true);
-      // A leader with release 0.2 reads only this message and counts every digest, so it gets none
-      // from a known copy.
-      send(from, { kind: 'answer', zxid, digest: witness.isWitness === false ? undefined : digest });
+      if (digest === undefined) send(from, { kind: 'answer', zxid, digest });
+      else sendReport(from, { zxid, digest }, witness.isWitness === true);
     });
   }
 

@@ -43,7 +43,7 @@ class Cluster {
       for (const id of ids)
         this.judge.onAnswer(id, { zxid: point.zxid, digest: this.states[id], isWitness: !this.copies.includes(id) });
     }
-    const peers: ComparedPeer[] = ids.map((id) => ({ id, answers: true, counts: !this.guests.includes(id) }));
+    const peers: ComparedPeer[] = ids.map((id) => ({ id, counts: !this.guests.includes(id) }));
     this.#counter += 1;
     return this.judge.step(peers, () => ({ zxid: { epoch: 1, counter: this.#counter }, digest: this.states[1]! }));
   }
@@ -72,7 +72,7 @@ describe('DigestComparator', () => {
     cluster.turn();
     cluster.judge.onAnswer(3, { zxid, digest: 'earlier', isWitness: true });
     cluster.judge.onAnswer(2, { ...cluster.judge.point!, isWitness: true });
-    const peers = [2, 3].map((id) => ({ id, answers: true, counts: true }));
+    const peers = [2, 3].map((id) => ({ id, counts: true }));
     cluster.judge.step(peers, () => undefined);
     expect(cluster.verdicts()).toEqual({ 1: 'agrees', 2: 'agrees', 3: 'agrees' });
   });
@@ -243,7 +243,7 @@ describe('DigestComparator', () => {
 
   it('goes on after a while without one that does not answer', () => {
     const judge = new DigestComparator(membersOf(3), { isWitness: true });
-    const peers = [2, 3].map((id) => ({ id, answers: true, counts: true }));
+    const peers = [2, 3].map((id) => ({ id, counts: true }));
     const points: number[] = [];
     for (let turn = 0; turn < 25; turn += 1) {
       const { point } = judge;

@@ -22,8 +22,6 @@ const REPEAT_ORDER_STEPS = 20;
 /** A follower that is synchronized with the leader. */
 export interface ComparedPeer {
   readonly id: ServerId;
-  /** Whether the follower can report digests. Release 0.1 cannot, and never resyncs. */
-  readonly answers: boolean;
   /** Whether the follower's log counts towards the quorum. That of a recovering member does not. */
   readonly counts: boolean;
 }
@@ -33,7 +31,7 @@ export interface DigestAnswer {
   readonly zxid: StatePoint['zxid'];
   /** Undefined if the server has no digest for that zxid. */
   readonly digest: string | undefined;
-  /** Undefined if the server does not say, like release 0.2. It is then no witness. */
+  /** Undefined in an `answer`, which release 0.13 also sends after each report. */
   readonly isWitness?: boolean;
 }
 
@@ -157,9 +155,7 @@ export class DigestComparator {
     const awaited = this.#awaited;
     if (awaited !== this.#id && !peers.some(({ id, counts }) => id === awaited && counts))
       this.#hasResyncStarted = true;
-    const isOver =
-      peers.every(({ id, answers }) => !answers || this.#answers.has(id)) ||
-      this.#step - this.#pointStep >= ROUND_STEPS_MAX;
+    const isOver = peers.every(({ id }) => this.#answers.has(id)) || this.#step - this.#pointStep >= ROUND_STEPS_MAX;
     if (this.#point !== undefined && !isOver) return undefined;
     const order = this.#point === undefined ? undefined : this.#compare(peers, this.#point);
     this.#point = nextPoint(this.#point);
@@ -169,8 +165,7 @@ export class DigestComparator {
   }
 
   #noteMissing(peers: readonly ComparedPeer[]): void {
-    const isWhole = ({ id, counts, answers }: ComparedPeer): boolean =>
-      counts && (!answers || this.#answers.get(id)?.digest !== undefined);
+    const isWhole = ({ id, counts }: ComparedPeer): boolean => counts && this.#answers.get(id)?.digest !== undefined;
     const whole = new Set(peers.filter(isWhole).map(({ id }) => id));
     const missing = this.#membership.voters.filter((id) => id !== this.#id && !whole.has(id));
     this.#missing = new Map(missing.map((id) => [id, this.#missing.get(id) ?? this.#step]));

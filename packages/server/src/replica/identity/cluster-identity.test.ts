@@ -64,7 +64,6 @@ function identityOf(...rounds: ReadonlyMap<number, HandshakeInfo>[]) {
     digests: () => digests,
     status: () => undefined,
     levelMax: 1,
-    assignsUuid: () => true,
     node: {
       remembered: () => ({ epoch: 1, durable: zxid(1, 1) }),
       forget: (server) => void forgotten.push(server),
@@ -153,7 +152,7 @@ it('records in a new UUID the highest feature level that all known servers suppo
   const { identity } = identityOf();
   await identity.beforeVoting(EMPTY);
   const level = (): number | undefined => {
-    const command = decodeCommand(identity.firstWrite()!)?.command;
+    const command = decodeCommand(identity.firstWrite())?.command;
     return command?.kind === 'nameHistory' ? levelInUuid(command.id) : undefined;
   };
   expect(level()).toBe(1);

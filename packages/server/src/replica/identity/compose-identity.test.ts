@@ -19,18 +19,6 @@ function identityWith(core: Partial<Record<keyof ReplicaCore, unknown>>) {
   });
 }
 
-it.each([
-  { peer: 1, hasUuid: false },
-  { peer: 2, hasUuid: true },
-])('a cluster that starts with a peer of protocol version $peer gets a UUID: $hasUuid', ({ peer, hasUuid }) => {
-  const transport = {
-    on: () => undefined,
-    speaks: (version: number) => version <= 2,
-    connectedSpeak: (version: number) => version <= peer,
-  };
-  expect(identityWith({ transport }).firstWrite() !== undefined).toBe(hasUuid);
-});
-
 it('a delayed message from a former leader does not replace the candidate of the current one', async () => {
   const stored: unknown[] = [];
   const sent: [number, ControlMessage][] = [];

@@ -19,9 +19,6 @@ export function composeIdentity(
     node,
     transport,
     status: () => (node.isTakingPart ? node.status : undefined),
-    // Release 0.1 (protocol version 1) treats the UUID command as an empty write and does not store
-    // the UUID. Once that write is purged, such a server could not prove that it belongs here.
-    assignsUuid: () => transport.speaks(2) && transport.connectedSpeak(2),
   });
   node.onStatus((status) => identity.onStatus(status));
   transport.on('keepCandidate', (from, candidate) => {
@@ -36,29 +33,22 @@ export function composeIdentity(
   return identity;
 }
 
-/**
- * Connects a `UuidAssigner` to the consensus node and the transport.
- *
- * @param wrap - Lets the simulator plant a bug in the assigner's dependencies.
- */
+/** Connects a `UuidAssigner` to the consensus node and the transport. */
 export function composeUuidAssigner(
   { membership, state, node, transport }: ReplicaCore,
   identity: ClusterIdentity,
-  wrap?: (dependencies: UuidAssignerDependencies) => UuidAssignerDependencies,
 ): UuidAssigner {
   const dependencies: UuidAssignerDependencies = {
     membership,
     hasUuid: () => state.rules.historyId !== undefined,
     knownElsewhere: () => identity.knownElsewhere,
     peers: () => node.status.peers,
-    allSpeak: (version) => transport.allSpeak(version),
-    connectedSpeak: (version) => transport.connectedSpeak(version),
     send: (to, message) => transport.sendControl(to, message),
     keep: async (candidate) => void (await identity.keepCandidate(candidate)),
     onKept: (by, candidate) => identity.onCandidateKept(by, candidate),
     propose: (operation, done) => node.propose(operation, done),
   };
-  const assigner = new UuidAssigner(wrap?.(dependencies) ?? dependencies);
+  const assigner = new UuidAssigner(dependencies);
   transport.on('candidateKept', (from, candidate) => assigner.onKept(from, candidate));
   return assigner;
 }

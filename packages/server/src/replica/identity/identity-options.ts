@@ -27,11 +27,6 @@ export interface ClusterIdentityOptions {
   readonly transport: Pick<TcpPeerTransport, 'queryPeers' | 'admits' | 'redialMaxMs' | 'disconnect' | 'isConnected'>;
   /** Restarts this server's layers, because its directory has turned out to be an older copy. */
   readonly resync: (options: ResyncOptions) => void;
-  /**
-   * Whether a new cluster led by this server gets a UUID. It gets none while a peer runs release
-   * 0.1.
-   */
-  readonly assignsUuid: () => boolean;
   /** Stops the server, because it does not belong to the cluster that its peers form. */
   readonly onFatal: (reason: ServerError) => void;
   /**

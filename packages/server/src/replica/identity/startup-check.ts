@@ -139,9 +139,8 @@ export class StartupCheck {
   }
 
   /**
-   * Whether a serving peer has different limits. This server must then stay out of elections,
-   * because peers with release 0.1 do not compare limits and would accept it. It exits if the
-   * mismatch lasts.
+   * Whether a serving peer has different limits. This server must then stay out of elections. It
+   * exits if the mismatch lasts.
    */
   #hasOtherLimits(responses: Responses): boolean {
     const { logger, options } = this.#options;

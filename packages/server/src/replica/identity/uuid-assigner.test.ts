@@ -15,8 +15,6 @@ function lead(more: Partial<UuidAssignerDependencies>) {
     hasUuid: () => false,
     knownElsewhere: () => undefined,
     peers: () => [{ id: 2, synced: true, counts: true } as never],
-    allSpeak: () => false,
-    connectedSpeak: () => true,
     send: () => undefined,
     keep: () => Promise.resolve(),
     onKept: () => undefined,
@@ -38,10 +36,6 @@ it('takes the id that a member has already, though another one is away: that may
   expect(lead({ knownElsewhere: () => KNOWN })).toEqual([expect.objectContaining({ kind: 'nameHistory', id })]);
 });
 
-it('waits with that while a server is connected that does not know the command', () => {
-  expect(lead({ knownElsewhere: () => KNOWN, connectedSpeak: () => false })).toEqual([]);
-});
-
 it('goes on when a member was away for the moment in which the last one had kept the id', async () => {
   const proposed: unknown[] = [];
   const said: { readonly to: number; readonly id: Uint8Array }[] = [];
@@ -51,8 +45,6 @@ it('goes on when a member was away for the moment in which the last one had kept
     hasUuid: () => false,
     knownElsewhere: () => undefined,
     peers: () => [2, ...(isAway ? [] : [3])].map((id) => ({ id, synced: true, counts: true }) as never),
-    allSpeak: () => true,
-    connectedSpeak: () => true,
     send: (to, { value }) => said.push({ to, id: value as Uint8Array }),
     keep: () => Promise.resolve(),
     onKept: () => undefined,
@@ -79,8 +71,6 @@ it.each(['the leader', 'a member'])(
       hasUuid: () => false,
       knownElsewhere: () => undefined,
       peers: () => [{ id: 2, synced: true, counts: true } as never],
-      allSpeak: () => true,
-      connectedSpeak: () => true,
       send: () => undefined,
       keep: (candidate) => new Promise((finish) => stores.push({ candidate, finish })),
       onKept: () => undefined,

@@ -14,10 +14,6 @@ export interface UuidAssignerDependencies {
   /** A cluster UUID that a peer has already reported, in hex. */
   readonly knownElsewhere: () => string | undefined;
   readonly peers: () => NodeStatus['peers'];
-  /** Whether all peers, including disconnected ones, speak at least this peer protocol version. */
-  readonly allSpeak: (version: number) => boolean;
-  /** Whether all currently connected peers speak at least this peer protocol version. */
-  readonly connectedSpeak: (version: number) => boolean;
   readonly send: (to: ServerId, message: ControlMessage) => void;
   /** Stores a candidate UUID on this server's disk. */
   readonly keep: (candidate: Uint8Array) => Promise<void>;
@@ -66,12 +62,12 @@ export class UuidAssigner {
   }
 
   #check(): void {
-    const { hasUuid, knownElsewhere, connectedSpeak, membership, keep, send } = this.#dependencies;
+    const { hasUuid, knownElsewhere, membership, keep, send } = this.#dependencies;
     if (hasUuid()) return this.end();
     // A UUID that a peer knows was committed before, so propose it without waiting for all members.
     // That peer may be unable to connect until this server has the same UUID.
     const known = knownElsewhere();
-    if (known !== undefined && connectedSpeak(2)) return this.#propose(Buffer.from(known, 'hex'));
+    if (known !== undefined) return this.#propose(Buffer.from(known, 'hex'));
     if (!this.#areAllSynced()) return this.#reset();
     if (this.#candidate === undefined) {
       const candidate = Buffer.from(randomId(HISTORY_ID_BYTES));
@@ -93,9 +89,9 @@ export class UuidAssigner {
   }
 
   #areAllSynced(): boolean {
-    const { membership, peers, allSpeak } = this.#dependencies;
+    const { membership, peers } = this.#dependencies;
     const counting = new Set(peers().flatMap(({ id, synced, counts }) => (synced && counts ? [id] : [])));
-    return allSpeak(2) && membership.peers.every((id) => counting.has(id));
+    return membership.peers.every((id) => counting.has(id));
   }
 
   #proposeIfKept(): void {

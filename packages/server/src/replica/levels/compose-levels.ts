@@ -5,8 +5,6 @@ import { levelInUuid } from '../identity/ids.js';
 import type { ReplicaCore } from '../replica-core.js';
 import { FeatureLevels } from './feature-levels.js';
 
-/** The first peer protocol version in which servers report their feature levels. */
-const VERSION_WITH_LEVELS = 2;
 /** The highest feature level of release 0.2, the only one whose UUIDs do not contain a level. */
 const LEVEL_MAX_OF_0_2 = 2;
 
@@ -30,15 +28,13 @@ export function composeLevels(
     limitsToRaise: (valueBytes) => limitsToRaise(valueBytes, options.limits),
     state,
     store: logStore,
-    isConnected: (id) => transport.isConnected(id) && transport.versionOf(id) >= VERSION_WITH_LEVELS,
-    isOld: (id) => transport.isConnected(id) && transport.versionOf(id) < VERSION_WITH_LEVELS,
+    isConnected: (id) => transport.isConnected(id),
     hasRecovering: () =>
       membership.peers.some(
         (id) => transport.isConnected(id) && !node.status.peers.some((peer) => peer.id === id && peer.counts),
       ),
     sendPrepare: (id, level) => transport.sendControl(id, { case: 'prepareLevel', value: level }),
     sendPrepared: (id, level) => transport.sendControl(id, { case: 'levelPrepared', value: level }),
-    onPrepared: () => transport.speakFrom(VERSION_WITH_LEVELS),
     readBarrier: (done) => node.readBarrier(done),
     propose: (operation, done) => node.propose(operation, () => done()),
     bootstrapLevel: () => bootstrapLevelOf(state.rules.historyId, logStore),

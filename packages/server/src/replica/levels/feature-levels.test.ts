@@ -50,11 +50,9 @@ it.each(
       state,
       store,
       isConnected: () => true,
-      isOld: () => false,
       hasRecovering: () => false,
       sendPrepare: () => undefined,
       sendPrepared: () => undefined,
-      onPrepared: () => undefined,
       readBarrier: (done) => done(undefined),
       propose: (operation, done) => {
         state.rules = { ...state.rules, level: (decodeCommand(operation)!.command as { level: number }).level };
@@ -109,7 +107,7 @@ it.each([
   const levels = new FeatureLevels({
     ...{ state, readBarrier, sendPrepare, store: {}, membership: { selfId: 1, peers: [2] } },
     ...{ levelMax: 3, levelWanted: () => 1, bootstrapLevel: () => Promise.resolve(3) },
-    ...{ isConnected: () => true, isOld: () => false },
+    ...{ isConnected: () => true },
   } as unknown as FeatureLevelsDependencies);
   levels.onPeerInfo(2, { levelMax: 3, levelPrepared: 0 } as PeerLevelInfo, false);
   levels.begin();

@@ -95,12 +95,12 @@ export class FeatureLevels {
 
   /** The feature levels of the peers, in ascending order of id. */
   get members(): readonly MemberLevel[] {
-    const { membership, isConnected, isOld } = this.#dependencies;
+    const { membership, isConnected } = this.#dependencies;
     return membership.peers.map((id) => {
-      const known = isOld(id) ? undefined : this.#peerInfos.get(id);
+      const known = this.#peerInfos.get(id);
       return {
         id,
-        connected: isConnected(id) || isOld(id),
+        connected: isConnected(id),
         release: known?.release ?? '',
         levelMax: known?.levelMax ?? 0,
         prepared: known?.levelPrepared ?? 0,
@@ -149,7 +149,6 @@ export class FeatureLevels {
     const plan = LEVEL_PLANS.find((one) => one === notes?.get('plan'));
     state.recall({ ...(limits && { limits }), ...(plan && { plan }) });
     this.#isOpen = true;
-    if (this.prepared > 0) this.#dependencies.onPrepared(this.prepared);
   }
 
   beforeRestore(): void {
@@ -386,12 +385,11 @@ export class FeatureLevels {
   }
 
   async #write(level: number, limits: ClusterLimits | undefined): Promise<void> {
-    const { store, state, membership, sendPrepared, onPrepared, logger } = this.#dependencies;
+    const { store, state, membership, sendPrepared, logger } = this.#dependencies;
     if (limits !== undefined) state.recall({ limits });
     const { valueBytesMax, sessionsMax } = state.firstLimits;
     if (state.rules.level === 0) await keep(store, { limits: `${valueBytesMax} ${sessionsMax}` });
     await store.raiseFormat?.(level + FIRST_FORMAT);
-    onPrepared(level);
     const release = LEVEL_RELEASES[level];
     logger.info(
       { event: 'level_prepared', clusterLevel: level },

@@ -49,19 +49,11 @@ export interface FeatureLevelsDependencies {
     recall(known: RecalledRules): void;
   };
   readonly store: Pick<LogStore, 'format' | 'raiseFormat' | 'notes' | 'note'>;
-  /** Whether a peer is connected, with a protocol version that reports feature levels. */
   readonly isConnected: (server: ServerId) => boolean;
-  /** Whether a peer is connected with protocol version 1, which means that it runs release 0.1. */
-  readonly isOld: (server: ServerId) => boolean;
   /** Whether a connected member does not count towards this leader's quorums yet. */
   readonly hasRecovering: () => boolean;
   readonly sendPrepare: (server: ServerId, level: number) => void;
   readonly sendPrepared: (server: ServerId, level: number) => void;
-  /**
-   * Called once the data directory is prepared for a level. Peers with older releases must be
-   * rejected from then on.
-   */
-  readonly onPrepared: (level: number) => void;
   /**
    * Calls back once all earlier commits are applied here, or with the reason why that cannot be
    * confirmed.

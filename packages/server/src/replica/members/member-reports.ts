@@ -30,7 +30,7 @@ export class MemberReports {
     this.#dataBytesMax = dataBytesMax;
   }
 
-  /** The latest report of this server or of a connected one. Release 0.3 sends none. */
+  /** The latest report of this server or of a connected one. */
   of(id: ServerId): FitnessReport | undefined {
     const { membership, transport } = this.#core;
     if (id === membership.selfId)

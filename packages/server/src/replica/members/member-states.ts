@@ -1,5 +1,4 @@
 import type { ServerId } from '@zkl/consensus';
-import { VERSION_WITH_REPORTS } from '../../peer/connection/handshake.js';
 import type { ReplicaCore } from '../replica-core.js';
 import { countingIds } from './counting-ids.js';
 import type { MemberReports } from './member-reports.js';
@@ -61,14 +60,15 @@ export class MemberStates {
   }
 
   #defectOf(id: ServerId): string | undefined {
-    const { membership, transport, state, reports, agreeing } = this.#sources;
+    const { membership, state, reports, agreeing } = this.#sources;
     const report = reports.of(id);
     if (report?.withdrawn === true) return 'cannot write the log as fast as the voters: check its disk and its network';
     const leaderBytesMax = reports.of(membership.selfId)!.dataBytesMax;
     const bytesNeeded = Math.ceil(Math.min(DATA_HEADROOM * state.dataBytes, LIMIT_TOLERANCE * leaderBytesMax));
     if (report !== undefined && report.dataBytesMax < bytesNeeded)
       return `needs a data limit of ${bytesNeeded} bytes: give it more memory, or raise limits.dataBytesMax`;
-    const isKnown = report !== undefined || transport.versionOf(id) < VERSION_WITH_REPORTS;
-    return isKnown && agreeing().includes(id) ? undefined : 'waits for its state digest to match that of the voters';
+    return report !== undefined && agreeing().includes(id)
+      ? undefined
+      : 'waits for its state digest to match that of the voters';
   }
 }

@@ -58,7 +58,6 @@ function lead(input: object = {}) {
     transport: {
       incarnationOf: (id: ServerId) => (id === 1 ? 'leader' : undefined),
       isConnected: (id: ServerId) => !facts.disconnected.includes(id),
-      versionOf: () => 3,
       probe: async () => facts.respondsAtAddress,
     },
     identity: facts.identity,
@@ -66,7 +65,7 @@ function lead(input: object = {}) {
     incarnations: { stamp: (members: unknown) => members, refusalOf: () => undefined },
     protections: { refusalOf: () => facts.unprotected },
     levels: facts.levels,
-    reports: { of: (id: ServerId) => (id === 1 ? { dataBytesMax: 1 << 30 } : undefined), isStopping: () => false },
+    reports: { of: () => ({ dataBytesMax: 1 << 30 }), isStopping: () => false },
     agreeing: () => facts.agreeing,
   } as unknown as MembersControllerDependencies);
   controller.begin();
@@ -178,7 +177,7 @@ it.each([
   const { controller, membership } = lead();
   membership.update({ zxid: { epoch: 1, counter: 5 }, list: memberListOf([[1, 2, 3]]), isCommitted: true });
   const [address, membersZxid] = ['localhost:8000', counter === 0 ? undefined : { epoch: 1, counter }];
-  const info = { ...JOINER.info!, ...own, address, membersZxid, history: 'ab', logRecovered: true };
+  const info = { ...JOINER.info, ...own, address, membersZxid, history: 'ab', logRecovered: true };
   expect(await controller.handle({ ...ANNOUNCE, address }, { ...JOINER, id: 2, info })).toMatchObject({ kind });
 });
 
@@ -236,7 +235,7 @@ it("requires the cluster's TLS and policy of a new server, but not of a removed 
   facts.unprotected = 'The cluster requires TLS';
   expect(await controller.handle(ANNOUNCE, JOINER)).toMatchObject({ kind: 'refused' });
   expect(await controller.handle(ANNOUNCE, { ...JOINER, id: 2 })).toMatchObject({ kind: 'refused' });
-  const returning = { ...JOINER, id: 2, info: { ...JOINER.info!, history: 'ab' } };
+  const returning = { ...JOINER, id: 2, info: { ...JOINER.info, history: 'ab' } };
   expect(await controller.handle(ANNOUNCE, returning)).toEqual({ kind: 'done', id: 2 });
 });
 

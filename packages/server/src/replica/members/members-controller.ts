@@ -3,7 +3,7 @@ import { LEVEL_OF_MEMBERS } from '@zkl/wire';
 import { isWildcard } from '../../options/member-options.js';
 import { formatAddress, memberAt, parseAddress } from '../../options/members.js';
 import { isFormerOwner } from '../../peer/former-owner.js';
-import { VERSION_WITH_MEMBERS, type RemoteIdentity } from '../../peer/connection/handshake.js';
+import { type RemoteIdentity } from '../../peer/connection/handshake.js';
 import { NO_LEADER, type LeaderReply, type MemberRequest } from '../../peer/messages/member-request.js';
 import type { ClusterIdentity } from '../identity/cluster-identity.js';
 import type { FeatureLevels } from '../levels/feature-levels.js';
@@ -157,15 +157,15 @@ export class MembersController {
     if (replaced !== undefined) return refused(`The id is in use: ${replaced.message}.`);
     // A server with this cluster's data may have been removed while it was stopped for a change of
     // its TLS mode or policy, which it must be able to complete.
-    const isKnown = membership.members.has(id) || (id !== 0 && from?.info?.history !== undefined);
-    const unprotected = isKnown ? undefined : this.#dependencies.protections.refusalOf(from?.info?.protections);
+    const isKnown = membership.members.has(id) || (id !== 0 && from?.info.history !== undefined);
+    const unprotected = isKnown ? undefined : this.#dependencies.protections.refusalOf(from?.info.protections);
     if (unprotected !== undefined) return refused(unprotected);
     const plan = planAnnouncement(this.#list, membership.zxid !== undefined, {
       id,
       address,
       wantsVote,
       superseded: departed(this.#states.read(), options.timing.replaceAfterMs, 'join'),
-      hasData: from?.info?.history !== undefined,
+      hasData: from?.info.history !== undefined,
       isFormerOwner: (listed) => from?.info !== undefined && isFormerOwner(from.info, listed, membership.zxid),
       connectedAs: (other) => {
         if (other === membership.selfId) return from === undefined ? 'applicant' : 'other';
@@ -181,7 +181,7 @@ export class MembersController {
         'The leader accepts no new members or addresses. Restart the servers with a peer secret and a fixed port, and without tls.mode auto.',
       );
     const { valueBytesMax } = state.rules.limits;
-    if ((from?.info?.valueBytesPossible ?? Infinity) < valueBytesMax)
+    if ((from?.info.valueBytesPossible ?? Infinity) < valueBytesMax)
       return refused(`The cluster accepts values of ${valueBytesMax} bytes. Set limits.valueBytesMax to that size.`);
     return this.#refusalOfChanges ?? plan;
   }
@@ -246,11 +246,9 @@ export class MembersController {
   }
 
   async #transfer(to: ServerId | undefined): Promise<LeaderReply> {
-    const { membership, node, transport, state, logger } = this.#dependencies;
+    const { membership, node, logger } = this.#dependencies;
     if (to === membership.selfId) return { kind: 'done', id: to };
     if (to === undefined && membership.voters.length === 1) return refused('The cluster has no other voter.');
-    if (state.rules.level < LEVEL_OF_MEMBERS && !transport.allSpeak(VERSION_WITH_MEMBERS))
-      return refused('Leadership can be transferred once all members run release 0.3 or later.', 'UNIMPLEMENTED');
     const refusal = refusalOfSuccessor(this.#dependencies, to);
     if (refusal !== undefined) return refusal;
     const id = await node.transferLeadership(to);

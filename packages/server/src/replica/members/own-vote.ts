@@ -1,5 +1,4 @@
 import type { ServerId } from '@zkl/consensus';
-import { VERSION_WITH_REPORTS } from '../../peer/connection/handshake.js';
 import type { ReplicaCore } from '../replica-core.js';
 import type { MemberReports } from './member-reports.js';
 
@@ -29,14 +28,12 @@ export class OwnVote {
 
   /** Why stopping a server would not be safe yet. Call it only while this server has caught up. */
   whyNotReady(): string | undefined {
-    const { options, membership, node, transport } = this.#core;
+    const { options, membership } = this.#core;
     if (this.#reports.isStopping(membership.selfId)) return 'This server is stopping.';
     const isVoter =
       !this.#wasObserver && membership.committedList.voters.every((set) => set.includes(membership.selfId));
     this.#obstacle = this.#obstacleAsLeader() ?? this.#obstacle;
-    // A leader whose connection has just closed has no known version, and only seems old.
-    const hasOldLeader = this.#isLeaderOld && transport.isConnected(node.status.leader ?? 0);
-    this.#hasBeenReady ||= isVoter || options.observer || this.#obstacle === '' || hasOldLeader;
+    this.#hasBeenReady ||= isVoter || options.observer || this.#obstacle === '';
     return this.#hasBeenReady
       ? undefined
       : `This server serves clients, but cannot replace another one yet. It ${this.#obstacle}.`;
@@ -69,19 +66,12 @@ export class OwnVote {
     const { membership, node, transport } = this.#core;
     const { selfId, voters, currentList } = membership;
     const hasQuorum = membership.isQuorum((id) => id === selfId || transport.isConnected(id));
-    if (!hasQuorum || this.#isLeaderOld || membership.isRestoring) return false;
+    if (!hasQuorum || membership.isRestoring) return false;
     // A leader without a vote is about to transfer its leadership.
     if (!voters.includes(selfId))
       return node.status.role === 'leading' || membership.committedList.voters.flat().includes(selfId);
     const isSuccessor = (id: ServerId): boolean =>
       !voters.includes(id) && transport.isConnected(id) && !this.#reports.isStopping(id);
     return !membership.isSettled || currentList.members.some(({ id, wantsVote }) => wantsVote && isSuccessor(id));
-  }
-
-  /** A leader of release 0.3 neither responds to reports nor transfers votes. */
-  get #isLeaderOld(): boolean {
-    const { membership, node, transport } = this.#core;
-    const { leader = membership.selfId } = node.status;
-    return leader !== membership.selfId && transport.versionOf(leader) < VERSION_WITH_REPORTS;
   }
 }

@@ -34,7 +34,6 @@ describe('planVoters', () => {
     ['promotes no observer that misses a voter', 5, [1, 2, 3], { 4: { connected: [1, 3, 5] } }, [1, 2, 3]],
     ['promotes no observers that miss each other', 3, [1], { 3: { connected: [1] } }, [1]],
     ['needs no connection to a lost voter', 4, [1, 2, 3], { 1: LOST, 4: { connected: [2, 3] } }, [2, 3, 4]],
-    ['promotes observers of release 0.3', 3, [1], { 2: { connected: undefined } }, [1, 2, 3]],
     ['promotes no observer with a defect', 4, [1, 2, 3], { 1: LOST, 4: { defect: 'is small' } }, [1, 2, 3]],
     ['gives a vote back', 4, [1, 2, 4], {}, [1, 2, 3]],
     ['gives no vote back to a server that has just returned', 4, [1, 2, 4], { 3: { countingMs: 59_999 } }, [1, 2, 4]],

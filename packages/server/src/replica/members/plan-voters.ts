@@ -18,7 +18,7 @@ export interface MemberState {
   readonly silentMs: number;
   /** For how long it has rejected clients, because it cannot write its log or keep up with it. */
   readonly withdrawnMs: number;
-  /** The members to which it is connected. Undefined for a release that does not report them. */
+  /** The members to which it is connected. Undefined until it has reported them. */
   readonly connected: readonly ServerId[] | undefined;
   /** Why it could not vote even with all connections, as the end of a sentence about it. */
   readonly defect: string | undefined;

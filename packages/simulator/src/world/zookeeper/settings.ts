@@ -1,6 +1,5 @@
 import { Random, UNITS_PER_MS } from '@zkl/testing/virtual-time';
 import { DEFAULT_FRONT_END_LIMITS, type FrontEndLimits } from '@zkl/zookeeper';
-import { SECOND_RELEASE } from '../releases.js';
 import type { WorldBounds } from '../bounds.js';
 
 /** The settings of a simulation that has ZooKeeper clients. */
@@ -31,7 +30,6 @@ interface ChangedSettings {
   readonly faultEvery: number;
   readonly operatorErrors: readonly string[];
   readonly upgrades: boolean;
-  readonly upgradesFrom: number;
   readonly levels: boolean;
   readonly upgradeDelayMs: number;
   readonly clients: number;
@@ -92,9 +90,7 @@ export function drawZooKeeper<S extends ChangedSettings & { readonly seed: numbe
     faultEvery: Math.min(drawn.faultEvery, UNITS_PER_MS * random.pick([150, 300, 500])),
     // The protocol has no cluster UUID, so its clients cannot tell a standalone server from theirs.
     operatorErrors: drawn.operatorErrors.filter((operatorError) => operatorError !== 'alone'),
-    // Most of a simulation with upgrades is below the feature level that these clients need.
     upgrades: random.chance(0.15) && drawn.upgrades,
-    upgradesFrom: SECOND_RELEASE,
     levels: true,
     upgradeDelayMs: random.pick([0, 200]),
     clients: 1,
