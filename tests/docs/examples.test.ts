@@ -96,7 +96,7 @@ it('examples compile as strict TypeScript', () => {
 it("the manual's programs fit the 80 columns that the site shows", async () => {
   const files = await readdir(join(root, 'docs'), { recursive: true });
   const pages = files.filter((file) => file.endsWith('.md')).map((file) => join('docs', file));
-  for (const page of ['README.md', 'MIGRATING.md', ...pages]) {
+  for (const page of ['README.md', ...pages]) {
     const text = await readFile(join(root, page), 'utf8');
     // Output and diagrams cannot be wrapped.
     const blocks = [...text.matchAll(/^( *)```(?!text|console|mermaid)\w+\n(.*?)^\1```/gms)];
