@@ -36,7 +36,6 @@ describe.each<[string, (client: Client) => unknown]>([
   it.each([
     ['a later client', later, '99.0'],
     ['a wrapper of a later client', { transaction: () => later }, '99.0'],
-    ['an earlier client', { caller: {}, multiRead: {}, clientName: '' }, '0.6'],
   ])('refuses %s', (_what, members, release) => {
     const client = { transaction: () => ({}), ...members } as unknown as Client;
     expect(() => create(client)).toThrow(`The client is from @zkl/client-sdk ${release}`);

@@ -183,17 +183,12 @@ describe('cancel', () => {
     expect([reads.mock.calls, (await recordOf(admin)).current]).toMatchObject([[], { isStopping: true }]);
   });
 
-  it('writes nothing without such a run, or if its instance has an earlier release', async ({ admin }) => {
+  it('writes nothing without such a run', async ({ admin }) => {
     await storeJob(admin, '/idle');
     await expect(new Schedules(admin, '/').cancel('idle')).rejects.toThrow(/^BAD_ARGUMENTS: Nothing was cancelled/);
     await expect(new Schedules(admin).cancel('missing')).rejects.toMatchObject({ code: 'NO_NODE' });
     const { jobs } = await startRun(admin, untilAborted);
     await expect(jobs.cancel('job', { scheduledAt: new Date(0) })).rejects.toThrow(/for 1970.*has not ended/);
-    const record = await recordOf(admin);
-    await admin.set(PATH, JSON.stringify({ ...record, current: { ...record.current, cancellableToken: '1' } }));
-    const before = await admin.exists(PATH);
-    await expect(jobs.cancel('job')).rejects.toMatchObject({ code: 'UNIMPLEMENTED', outcome: 'rejected' });
-    expect(await admin.exists(PATH)).toEqual(before);
   });
 
   it('says that it is stored if its wait is aborted, or the record is reset', async ({ admin }) => {

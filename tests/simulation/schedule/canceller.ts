@@ -67,7 +67,7 @@ export class Canceller {
       assert.deepEqual(run.scheduledAt, scheduledAt, 'another run was cancelled');
       this.#ended.push({ run, atMs: this.#trueMs() });
     } catch (error) {
-      const isRefused = isZklError(error) && ['NO_NODE', 'BAD_ARGUMENTS', 'UNIMPLEMENTED'].includes(error.code);
+      const isRefused = isZklError(error) && ['NO_NODE', 'BAD_ARGUMENTS'].includes(error.code);
       if (!isRefused && !(error instanceof TimeoutError)) throw error;
     }
   }

@@ -34,8 +34,7 @@ export async function ensurePeerSecret(folder: string, cluster: ClusterFile, isR
 }
 
 /**
- * The `zkl-server` flags for the peer secret. A cluster that release 0.2 started has none until all
- * of its servers are restarted together.
+ * The `zkl-server` flags for the peer secret.
  *
  * @param settings - The server's other flags and the names of its variables, which may set one.
  */

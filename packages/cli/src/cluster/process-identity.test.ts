@@ -1,4 +1,4 @@
-import { execFileSync, type ChildProcess } from 'node:child_process';
+import { type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { identifySelf, isRunning, parseLinuxStat, signalProcess, spawnIdentified } from './process-identity.js';
@@ -46,14 +46,6 @@ describe('on macOS', { tags: 'posix' }, () => {
     const self = await identifySelf();
     vi.stubEnv('TZ', 'EST5');
     expect(await isRunning(self)).toBe(true);
-  });
-
-  test('a process that release 0.3 recorded in local time is recognised', async () => {
-    vi.spyOn(process, 'platform', 'get').mockReturnValue('darwin');
-    vi.stubEnv('TZ', 'JST-9');
-    vi.stubEnv('LC_ALL', 'C');
-    const printed = execFileSync('ps', ['-o', 'lstart=', '-p', String(process.pid)], { encoding: 'utf8' });
-    expect(await isRunning({ pid: process.pid, startTime: printed.trim().replace(/ +/g, ' ') })).toBe(true);
   });
 });
 

@@ -17,7 +17,7 @@ export interface ProcessIdentity {
   readonly startTime: string;
 }
 
-/** The prefix of a start time from `ps`. Release 0.3 recorded local time, without a prefix. */
+/** The prefix of a start time from `ps`. */
 const UTC = 'UTC ';
 
 /** Stays open for as long as this process runs. */
@@ -63,9 +63,8 @@ export function spawnIdentified(
  * Whether this exact process is still running. Another process that reuses its id does not count.
  */
 export async function isRunning({ pid, startTime }: ProcessIdentity): Promise<boolean> {
-  if (process.platform !== 'win32') return (await readStartTime(pid, startTime.startsWith(UTC))) === startTime;
-  if (isMarkerPath(startTime)) return holdsMarker(pid, startTime);
-  return /^\d+$/.test(startTime) && (await windowsStartTime(pid)) === startTime;
+  if (process.platform !== 'win32') return (await readStartTime(pid)) === startTime;
+  return isMarkerPath(startTime) && holdsMarker(pid, startTime);
 }
 
 /**
@@ -84,8 +83,8 @@ export async function signalProcess(target: ProcessIdentity, signal: NodeJS.Sign
 }
 
 /** Undefined if there is no such process, or a zombie. */
-function readStartTime(pid: number, inUtc = true): Promise<string | undefined> {
-  return process.platform === 'linux' ? linuxStartTime(pid) : posixStartTime(pid, inUtc);
+function readStartTime(pid: number): Promise<string | undefined> {
+  return process.platform === 'linux' ? linuxStartTime(pid) : posixStartTime(pid);
 }
 
 /**
@@ -118,26 +117,15 @@ export function parseLinuxStat(stat: string, bootId: string): string | undefined
   return `${bootId}/${startTicks}`;
 }
 
-async function posixStartTime(pid: number, inUtc: boolean): Promise<string | undefined> {
+async function posixStartTime(pid: number): Promise<string | undefined> {
   try {
     // Local time would change with the time zone, and the process would seem to be another one.
-    const env = { ...process.env, LC_ALL: 'C', ...(inUtc && { TZ: 'UTC0' }) };
+    const env = { ...process.env, LC_ALL: 'C', TZ: 'UTC0' };
     const { stdout } = await run('ps', ['-o', 'stat=,lstart=', '-p', String(pid)], { env });
     const [state = '', ...start] = stdout.trim().split(/\s+/);
-    return state === '' || state.startsWith('Z') ? undefined : (inUtc ? UTC : '') + start.join(' ');
+    return state === '' || state.startsWith('Z') ? undefined : UTC + start.join(' ');
   } catch {
     // ps exits with 1 if there is no such process.
-    return undefined;
-  }
-}
-
-/** Only for servers that release 0.3 started, which hold no marker. */
-async function windowsStartTime(pid: number): Promise<string | undefined> {
-  try {
-    const script = `(Get-Process -Id ${pid}).StartTime.ToFileTimeUtc()`;
-    const { stdout } = await run('powershell', ['-NoProfile', '-NonInteractive', '-Command', script]);
-    return stdout.trim() || undefined;
-  } catch {
     return undefined;
   }
 }

@@ -5,7 +5,6 @@
  * deleted, so that no process is ever lost track of.
  */
 
-import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { createClient, type Client, type ClusterMembers } from '@zkl/client-sdk';
 import { requireClusterSize } from './cluster-size.js';
@@ -16,7 +15,6 @@ import { ClusterError } from './errors.js';
 import { newestList, voterIdsOf } from './member-list.js';
 import type { MemberStatus } from './member-status.js';
 import { newMember, type ClusterMember } from './members.js';
-import { ensurePeerSecret, isSecretConfigured, secretFileOf } from './peer-secret.js';
 import { findFreePorts, isPortFree } from './ports.js';
 import { waitUntil, type WaitingOptions } from './wait-until.js';
 
@@ -80,7 +78,6 @@ class Resize {
     const before = (await this.#state.refresh()).members.map(({ id }) => id);
     this.#state.requireOwn();
     const [staying, removed] = [before.slice(0, size), before.slice(size)];
-    if (size !== before.length) await this.#replaceOldServers();
     await this.#startQuorum(staying);
     await using client = createClient({ endpoints: this.#cluster.endpoints, tls: this.#cluster.tls });
     if (size !== before.length) await this.#raiseLevel(client);
@@ -93,17 +90,6 @@ class Resize {
       members: file.members.map(({ isJoining: _, ...member }) => member),
     }));
     return { added, removed, memberList };
-  }
-
-  /** Servers that release 0.2 started have no peer secret, and cannot get one while others run. */
-  async #replaceOldServers(): Promise<void> {
-    const { folder, file } = this.#state;
-    const hasSecret = existsSync(secretFileOf(folder, file)) || (await isSecretConfigured(file));
-    const statuses = await this.#cluster.status();
-    if (hasSecret && !statuses.some(({ status }) => /^0\.[12]\./.test(status?.version ?? ''))) return;
-    this.#onStep('an earlier release started these servers: restarting all of them, with a peer secret');
-    await this.#cluster.stop();
-    await ensurePeerSecret(folder, file);
   }
 
   /** Starts the servers that stay. Those that leave are started only if the quorum needs them. */

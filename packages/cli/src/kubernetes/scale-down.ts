@@ -93,7 +93,7 @@ async function attempt({ pod, readOrdinals, connect, signal }: ScaleDownOptions)
 async function leadersMembers(cluster: Cluster, signal: AbortSignal | undefined): Promise<readonly Member[]> {
   const options = { signal, timeoutMs: CALL_TIMEOUT_MS };
   const list = await preferLeadersList(cluster, await cluster.members(options), options);
-  if (list.failuresTolerated === undefined) throw new Error('no leader of release 0.3 or later is serving');
+  if (list.failuresTolerated === undefined) throw new Error('no leader is serving');
   if (list.changing) throw new Error('another membership change is in progress');
   return list.members;
 }

@@ -90,7 +90,7 @@ function tolerance(list: ClusterMembers): Line {
     return [`${size}, according to server ${serverId}, which has no leader: see \`status\` for the cause`, 'bad'];
   const why =
     leaderId === serverId
-      ? 'the leader does not report their health: it is not serving yet, or runs an earlier release'
+      ? 'the leader does not report their health: it is not serving yet'
       : `only the leader, server ${leaderId}, reports their health`;
   return [`${size}, according to server ${serverId}; ${why}`, 'warn'];
 }

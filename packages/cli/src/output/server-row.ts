@@ -35,7 +35,7 @@ export interface HistoryGroup {
 
 /**
  * Groups the responding servers by cluster UUID, largest group first. A server that reports no
- * UUID, as in release 0.1, joins the group with the same cluster id if there is exactly one.
+ * UUID, as an empty one, joins the group with the same cluster id if there is exactly one.
  */
 export function groupByHistory(rows: readonly ServerRow[]): readonly HistoryGroup[] {
   const answered = rows.flatMap((row) => (row.status === undefined ? [] : [{ row, ...row.status }]));

@@ -50,11 +50,10 @@ function awaitedOf(member: MemberFacts, leader: ServerStatus): string | undefine
   if (status === undefined) return `${nameOf(member)} to respond`;
   if (!status.serving || status.epoch !== leader.epoch)
     return `${nameOf(member)} to serve${status.notServing && ` (${status.notServing})`}`;
-  // A server that has lost its data serves before it may vote. Release 0.2 reports only `synced`.
+  // A server that has lost its data serves before it may vote.
   const isSynced =
     serverId === leader.serverId || leader.peers.some((peer) => peer.serverId === serverId && peer.synced);
-  const counts = health?.counts ?? (isSynced && /^0\.[12]\./.test(leader.version));
-  return counts && isSynced ? undefined : `${nameOf(member)} to count towards a quorum`;
+  return health?.counts && isSynced ? undefined : `${nameOf(member)} to count towards a quorum`;
 }
 
 function nameOf({ serverId, address }: MemberFacts): string {

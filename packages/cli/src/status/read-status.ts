@@ -13,10 +13,8 @@ import { changedList, newestList } from '../cluster/member-list.js';
 
 /** How long a server that has reported its status may take for a further response. */
 const FOLLOW_UP_TIMEOUT_MS = 2_000;
-/** Time for a slow disk to be measured. Releases up to 0.12 also reuse an overview for 400 ms. */
+/** Time for a slow disk to be measured. */
 const DISK_WAIT_MS = 500;
-/** Releases up to 0.12 never report on their data directory. */
-const WITHOUT_DIRECTORY_CHECK = /^0\.(?:\d|1[0-2])\./;
 
 export interface ReadStatusOptions {
   readonly signal: AbortSignal;
@@ -78,7 +76,6 @@ export async function readStatus(client: Client, options: ReadStatusOptions): Pr
   };
   const [all, anyOverview, data] = await Promise.all([
     Promise.all(reports.map(rowOf)),
-    // Servers of release 0.2 and earlier have no Overview.
     statuses.length > 0 && (isOneHidden || scanWaitMs !== undefined)
       ? readOverview(client, call).catch(() => undefined)
       : undefined,
@@ -94,9 +91,7 @@ export async function readStatus(client: Client, options: ReadStatusOptions): Pr
   );
   const isForeign = statuses.some(({ history }) => history !== undefined && history !== anyOverview?.history);
   const overview = isForeign ? undefined : anyOverview;
-  // Releases up to 0.12 reuse an overview, so it may still include a server that has died.
-  const isRunning = (row: ServerRow): boolean => running.some(({ serverId }) => serverId === row.id);
-  const rows = kept.map((row) => (isRunning(row) ? withReportedStatus(row, overview) : row));
+  const rows = kept.map((row) => withReportedStatus(row, overview));
   const { isChanging, ...quorum } = quorumOf(rows, overview);
   const groups = groupByHistory(rows).map((group) => statusesOf(group.rows).map(({ serverId }) => serverId));
   const completed = overview && (await withLateReports(client, statuses, overview, options));
@@ -122,9 +117,9 @@ async function withLateReports(
   { reports }: FullOverview,
   { signal, asksAgain }: ReadStatusOptions,
 ): Promise<FullOverview['reports']> {
-  const asked = statuses.map(async ({ serverId, address, serving, version }) => {
+  const asked = statuses.map(async ({ serverId, address, serving }) => {
     const first = reports.find((report) => report.serverId === serverId);
-    if (first !== undefined && !isUnmeasured(first, version)) return [];
+    if (first !== undefined && !isUnmeasured(first)) return [];
     if (asksAgain !== 'all' && !(asksAgain === 'serving' && serving && first === undefined)) return [];
     if (first !== undefined) await delay(DISK_WAIT_MS, undefined, { signal }).catch(() => undefined);
     const own = await readOverview(client, { signal, address, timeoutMs: FOLLOW_UP_TIMEOUT_MS }).catch(() => undefined);
@@ -134,11 +129,10 @@ async function withLateReports(
   return [...new Map([...reports, ...late].map((report) => [report.serverId, report])).values()];
 }
 
-/** Whether a later report of a server with this version may say more about its disk. */
-export function isUnmeasured({ diagnostics }: FullOverview['reports'][number], version: string): boolean {
+/** Whether a later report of a server may say more about its disk. */
+function isUnmeasured({ diagnostics }: FullOverview['reports'][number]): boolean {
   if (diagnostics === undefined || diagnostics.directoryFault) return false;
-  if (diagnostics.diskSizeBytes === 0) return true;
-  return diagnostics.directoryFault === undefined && !WITHOUT_DIRECTORY_CHECK.test(version);
+  return diagnostics.diskSizeBytes === 0 || diagnostics.directoryFault === undefined;
 }
 
 function duplicateIdsOf(rows: readonly ServerRow[]): NonNullable<ClusterFacts['duplicateIds']> {

@@ -83,12 +83,9 @@ async function hasWrite(context: Context, root: string, at: bigint, present: big
   const isShown = ({ epochEnds, rememberedAfter, changes }: ChangeListing): boolean =>
     [rememberedAfter, ...epochEnds].some(implies) || changes.some(({ zxid }) => implies(zxid));
   if (implies(present)) return true;
-  // With servers of release 0.11, only a later change shows it, which may be in another subtree.
-  for (const path of at > present ? [] : new Set([root, '/'])) {
-    const listing = await listChanges(client, path, present, isShown, call).catch((error: unknown) => {
-      if (!isZklError(error, 'UNIMPLEMENTED') && !isZklError(error, 'NO_AUTH')) throw error;
-    });
-    if (listing !== undefined && isShown(listing)) return true;
-  }
-  return false;
+  if (at > present) return false;
+  const listing = await listChanges(client, root, present, isShown, call).catch((error: unknown) => {
+    if (!isZklError(error, 'NO_AUTH')) throw error;
+  });
+  return listing !== undefined && isShown(listing);
 }

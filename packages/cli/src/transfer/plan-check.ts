@@ -1,4 +1,3 @@
-import { isZklError } from '@zkl/client-sdk';
 import { Inspector } from '@zkl/client-sdk/inspect';
 import { callOptions, type Context } from '../framework/context.js';
 import { refused } from './errors.js';
@@ -10,7 +9,7 @@ import type { TransferOptions } from './transfer-options.js';
 /** The feature level from which counters can be advanced, and paths can be longer. */
 const LEVEL_NEEDED = 5;
 const SHORT_PATH_BYTES_MAX = 4_096;
-const RAISE_LEVEL = `Upgrade all servers to release 0.4, then raise the feature level: see \`level\`.`;
+const RAISE_LEVEL = 'Raise the feature level: see `level`.';
 
 /**
  * Finds the ways in which the result of a plan would differ from its source. Each is refused before
@@ -104,10 +103,5 @@ export class PlanCheck {
 /** Unlike `cluster.level`, this needs no right other than `read` at the root of the subtree. */
 async function featureLevel(context: Context, root: string): Promise<number> {
   const inspector = new Inspector(await context.connection.client());
-  try {
-    return (await inspector.listAttributes(root, callOptions(context))).featureLevel;
-  } catch (error) {
-    if (!isZklError(error, 'UNIMPLEMENTED')) throw error;
-    return 0;
-  }
+  return (await inspector.listAttributes(root, callOptions(context))).featureLevel;
 }

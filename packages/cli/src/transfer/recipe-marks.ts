@@ -3,7 +3,6 @@
  * are newer than itself, and without them a lock gets two holders, or work is lost or repeated.
  */
 
-import { isZklError } from '@zkl/client-sdk';
 import { isRecipeParent, LAYOUTS, listChanges, type Policy } from '@zkl/client-sdk/internal';
 import { callOptions, type Context } from '../framework/context.js';
 import { type Entry, forEachItem, isBelow, toAbsolute, toRelative, type Tree } from './entry.js';
@@ -71,13 +70,9 @@ async function deletedAttributes(
   if (lacksAttributes !== true) return new Map();
   const [client, call] = [await context.connection.client(), callOptions(context)];
   const now = (await client.multiRead([{ get: root }], call)).zxid;
-  const listing = await listChanges(client, root, now, ({ rememberedAfter }) => rememberedAfter <= zxid, call).catch(
-    (error: unknown) => {
-      if (!isZklError(error, 'UNIMPLEMENTED')) throw error;
-    },
-  );
+  const listing = await listChanges(client, root, now, ({ rememberedAfter }) => rememberedAfter <= zxid, call);
   const found = new Map<string, Pick<Entry, 'container' | 'ttlMs'>>();
-  for (const { path, zxid: at, deleted } of listing?.changes ?? []) {
+  for (const { path, zxid: at, deleted } of listing.changes) {
     if (deleted && at > zxid && !found.has(path))
       found.set(path, { container: deleted.container, ttlMs: Number(deleted.ttlMs) || undefined });
   }

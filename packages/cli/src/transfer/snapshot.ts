@@ -167,19 +167,14 @@ class SnapshotReader implements Disposable {
   async #readAttributes(): Promise<void> {
     const inspector = new Inspector(this.#client);
     const options = { ...this.#options.call, atLeast: this.#zxid };
-    try {
-      for (let cursor: string | undefined = ''; cursor !== undefined;) {
-        const { znodes, next, zxid } = await inspector.listAttributes(this.#root, { ...options, cursor });
-        for (const { path, czxid, ...rest } of znodes) {
-          if (czxid > this.#zxid) continue;
-          this.#spool.add({ ...rest, path: toRelative(this.#root, path), data: undefined, from: 'attributes' });
-        }
-        if (next === undefined) this.#attributesZxid = zxid;
-        cursor = next;
+    for (let cursor: string | undefined = ''; cursor !== undefined;) {
+      const { znodes, next, zxid } = await inspector.listAttributes(this.#root, { ...options, cursor });
+      for (const { path, czxid, ...rest } of znodes) {
+        if (czxid > this.#zxid) continue;
+        this.#spool.add({ ...rest, path: toRelative(this.#root, path), data: undefined, from: 'attributes' });
       }
-    } catch (error) {
-      if (!isZklError(error, 'UNIMPLEMENTED')) throw error;
-      this.notes.push('Servers of release 0.2 do not report containers, TTLs and quotas: all znodes count as plain.');
+      if (next === undefined) this.#attributesZxid = zxid;
+      cursor = next;
     }
   }
 

@@ -23,12 +23,8 @@ export function parseAuthors(text: string): ReadonlySet<bigint> {
 }
 
 /** @throws CommandError unless the listing has the author of every change after `at`. */
-export function requireAuthors(listing: ChangeListing | undefined, at: bigint): ChangeListing {
+export function requireAuthors(listing: ChangeListing, at: bigint): ChangeListing {
   const otherwise = 'Without --by, `undo` takes back the writes of all clients.';
-  if (listing?.hasAuthors !== true) {
-    const what = 'servers up to release 0.12 do not report the client of a write';
-    throw refused('UNIMPLEMENTED', what, `Upgrade them, or pass the --endpoints of one that is upgraded. ${otherwise}`);
-  }
   if (listing.rememberedAfter <= at) return listing;
   throw refused(
     'HISTORY_GONE',

@@ -34,7 +34,7 @@ export function showLastChanges({ output }: Context, recent: RecentChanges, opti
     const columns = [`--at ${hexZxid(first.zxid - 1n)}`, timeOf(first), showName(first.caller) || '-', client];
     output.note(`  ${columns.flat().join('  ')}  ${describeWrites(writes)}${undo}${cut}`);
   }
-  const fenced = listing?.changes.findLast((change) => znodes.isFencedWrite(change));
+  const fenced = listing.changes.findLast((change) => znodes.isFencedWrite(change));
   if (fenced !== undefined)
     output.note(`the writes of lock holders are listed only for the znode itself, such as ${showName(fenced.path)}`);
 }

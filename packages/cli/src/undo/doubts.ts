@@ -42,15 +42,15 @@ const NAMED_MAX = 3;
 
 /** @param given - What the user has asked for. Undefined if zkl has chosen `at`. */
 export function doubtsAbout(
-  listing: ChangeListing | undefined,
+  listing: ChangeListing,
   timeline: Timeline,
   at: bigint,
   given: Until | undefined,
   origin: Origin = 'history',
 ): Doubts {
-  const discarded = listing && origin === 'backup' ? discardedWrite(listing, at) : undefined;
+  const discarded = origin === 'backup' ? discardedWrite(listing, at) : undefined;
   if (discarded !== undefined) return { notes: [discarded], isIncomplete: true };
-  if (listing === undefined || at < listing.rememberedAfter) return { notes: [], isIncomplete: false };
+  if (at < listing.rememberedAfter) return { notes: [], isIncomplete: false };
   const { operations, reactions } = timeline;
   const later = operations.filter((each) => lastOf(each).zxid > at);
   const isSplit = ({ zxid, parts }: Operation): boolean => parts.length > 1 && zxid <= at;

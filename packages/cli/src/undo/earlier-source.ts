@@ -11,7 +11,7 @@ import { RecentChanges } from './recent-changes.js';
 
 /**
  * The subtree for `export --at`, as far back as `undo` reaches. A watch from that zxid is tried
- * first, because it needs less memory and also works with servers before release 0.11.
+ * first, because it needs less memory.
  */
 export async function readEarlierSource(context: Context, root: string, until: GivenMoment): Promise<Source> {
   await requirePast(context, root, until);
@@ -24,9 +24,9 @@ export async function readEarlierSource(context: Context, root: string, until: G
   }
   using present = await readSubtree(context, root, { withAttributes: true });
   const recent = await RecentChanges.read(context, present, (listing) => reaches(listing, until));
-  if (gone !== undefined && (recent.listing === undefined || !reaches(recent.listing, until))) throw gone;
+  if (gone !== undefined && !reaches(recent.listing, until)) throw gone;
   const zxid = earlierZxid(root, recent, until, present.zxid);
-  const partial = partialNote(recent.listing!, zxid);
+  const partial = partialNote(recent.listing, zxid);
   if (partial !== undefined) throw refused('HISTORY_GONE', `the earlier state of ${root} is incomplete`, partial);
   const tree = await spooled<Entry, Entry>(
     async (spool) => {

@@ -52,18 +52,11 @@ export function chooseMoment(
   throw atRequired(context, present.root, doubts.betterAt ?? at, kept);
 }
 
-/** @throws CommandError UNIMPLEMENTED */
-export function requireListing({ listing }: RecentChanges): ChangeListing {
-  if (listing !== undefined) return listing;
-  const what = 'servers before release 0.11 do not list the changes of a subtree';
-  throw refused('UNIMPLEMENTED', what, `Upgrade them. ${USE_BACKUP.replace('Pass', 'Or pass')}`);
-}
-
 /**
  * The zxid for `--at`, which `requirePast` has checked, or the one just before the last part
  * of the last operation.
  *
- * @throws CommandError HISTORY_GONE, NO_CHANGE, UNIMPLEMENTED
+ * @throws CommandError HISTORY_GONE, NO_CHANGE
  */
 export function earlierZxid(
   root: string,
@@ -71,7 +64,7 @@ export function earlierZxid(
   until: Until | undefined,
   presentZxid: bigint,
 ): bigint {
-  const listing = requireListing(recent);
+  const { listing } = recent;
   if (until === undefined) {
     const last = recent.timeline.operations.at(-1);
     if (last !== undefined) return last.parts.at(-1)! - 1n;

@@ -60,7 +60,6 @@ export class LoggedChanges {
       archivedThrough: 0n,
       partialThrough: 0n,
       epochEnds: [],
-      hasAuthors: true,
     };
   }
 

@@ -14,7 +14,6 @@ class Log {
   zxid = EPOCH;
   timeMs = 1_000_000;
   caller = '';
-  /** Servers of release 0.12 report 0. */
   author = 0n;
   /** The znodes that have no children now. */
   empty: string[] = [];
@@ -71,7 +70,7 @@ class Log {
 
   /** What `undo /app` does with this `--at`, or without one. */
   undo(given?: bigint, timeMs?: number) {
-    const rest = { archivedThrough: 0n, partialThrough: 0n, epochEnds: [], hasAuthors: true };
+    const rest = { archivedThrough: 0n, partialThrough: 0n, epochEnds: [] };
     const listing: ChangeListing = { changes: this.changes, ...this.forgotten, ...rest };
     const operations = operationsOf(
       '/app',
@@ -419,14 +418,14 @@ it.each([
 
 it('forgotten values of TTL znodes leave the earlier state incomplete, unless a backup has it', () => {
   const zxids = { rememberedAfter: 0n, archivedThrough: EPOCH + 9n, partialThrough: EPOCH + 9n };
-  const listing: ChangeListing = { changes: [], sinceMs: 0, epochEnds: [], hasAuthors: true, ...zxids };
+  const listing: ChangeListing = { changes: [], sinceMs: 0, epochEnds: [], ...zxids };
   expect(doubtsAbout(listing, NOTHING, EPOCH, undefined).isIncomplete).toBe(true);
   expect(doubtsAbout(listing, NOTHING, EPOCH, undefined, 'backup')).toEqual({ notes: [], isIncomplete: false });
 });
 
 it('a backup of this cluster is wrong if its epoch ended before its last write', () => {
   const zxids = { rememberedAfter: 3n * EPOCH, archivedThrough: 0n, partialThrough: 0n };
-  const listing: ChangeListing = { changes: [], sinceMs: 0, epochEnds: [EPOCH + 5n], hasAuthors: true, ...zxids };
+  const listing: ChangeListing = { changes: [], sinceMs: 0, epochEnds: [EPOCH + 5n], ...zxids };
   const isWrong = (zxid: bigint, origin: Origin = 'backup'): boolean =>
     doubtsAbout(listing, NOTHING, zxid, undefined, origin).isIncomplete;
   expect([EPOCH + 5n, EPOCH + 6n, 2n * EPOCH + 1n].map((zxid) => isWrong(zxid))).toEqual([false, true, false]);

@@ -86,7 +86,7 @@ export async function authorAt(context: Context, root: string, zxid: bigint): Pr
 
 /** Whether this is a plain `undo` that could be one with `--by`. */
 function hasChoice({ zxid, by, isForeign }: EarlierTree, { listing }: RecentChanges): boolean {
-  return by === undefined && !isForeign && listing?.hasAuthors === true && listing.rememberedAfter <= zxid;
+  return by === undefined && !isForeign && listing.rememberedAfter <= zxid;
 }
 
 /** The writes after a zxid of the first activity that has any. Heartbeats count only if chosen. */
@@ -104,7 +104,7 @@ async function changesSince(context: Context, root: string, since: bigint): Prom
   try {
     const [client, call] = [await context.connection.client(), callOptions(context)];
     const { zxid } = await client.multiRead([{ get: root }], call);
-    const { changes } = await listChanges(client, root, zxid, ({ hasAuthors }) => hasAuthors, call);
+    const { changes } = await listChanges(client, root, zxid, () => true, call);
     return changes.filter((change) => change.zxid > since);
   } catch {
     return [];

@@ -36,7 +36,7 @@ export function describeUndo(
   backup: { readonly from: string; readonly timeMs: number } | undefined,
 ): string[] {
   const { listing, znodes } = recent;
-  const undone = listing?.changes.filter((change) => change.zxid > zxid && by?.has(change.author) !== false) ?? [];
+  const undone = listing.changes.filter((change) => change.zxid > zxid && by?.has(change.author) !== false);
   const first = undone.find((change) => !znodes.isRoutine(change));
   const next = first ?? undone[0];
   const timeMs = backup?.timeMs ?? next?.timeMs ?? 0;

@@ -1,4 +1,4 @@
-import { type Client, isZklError } from '@zkl/client-sdk';
+import { type Client } from '@zkl/client-sdk';
 import { type ChangeListing, isJobChild, listChanges } from '@zkl/client-sdk/internal';
 import { callOptions, type Context } from '../framework/context.js';
 import { type Entry, nameOf, parentOf, toAbsolute } from '../transfer/entry.js';
@@ -11,14 +11,13 @@ import { ZnodeChanges } from './znode-changes.js';
 /** The changes that led to the present state of a subtree, as far as the servers remember them. */
 export class RecentChanges {
   readonly znodes: ZnodeChanges;
-  /** Undefined if the servers are too old to list changes. */
-  readonly listing: ChangeListing | undefined;
+  readonly listing: ChangeListing;
   readonly #root: string;
   #timeline: Timeline | undefined;
 
-  constructor(present: Snapshot, listing: ChangeListing | undefined) {
+  constructor(present: Snapshot, listing: ChangeListing) {
     this.listing = listing;
-    this.znodes = new ZnodeChanges(present, listing?.changes ?? []);
+    this.znodes = new ZnodeChanges(present, listing.changes);
     this.#root = present.root;
   }
 
@@ -36,13 +35,8 @@ export class RecentChanges {
     const { root, zxid } = present;
     const call = callOptions(context);
     const withLog = (listing: ChangeListing): ChangeListing => log?.before(listing) ?? listing;
-    const listing = await listChanges(client, root, zxid, (each) => isEnough(withLog(each)), call).catch(
-      (error: unknown) => {
-        if (!isZklError(error, 'UNIMPLEMENTED')) throw error;
-        return undefined;
-      },
-    );
-    const recent = new RecentChanges(present, listing && withLog(listing));
+    const listing = await listChanges(client, root, zxid, (each) => isEnough(withLog(each)), call);
+    const recent = new RecentChanges(present, withLog(listing));
     if (!isJobChild(nameOf(root)) || parentOf(root) === '') return recent;
     // The root may belong to a job whose record is outside the subtree.
     const [parent] = (await client.multiRead([{ get: parentOf(root) }], call)).answers;
@@ -70,8 +64,8 @@ export class RecentChanges {
   get timeline(): Timeline {
     const { listing, znodes } = this;
     return (this.#timeline ??= timelineOf(
-      listing?.changes ?? [],
-      listing ? operationsOf(this.#root, listing, znodes.isRoutine.bind(znodes), znodes.hasChildren.bind(znodes)) : [],
+      listing.changes,
+      operationsOf(this.#root, listing, znodes.isRoutine.bind(znodes), znodes.hasChildren.bind(znodes)),
     ));
   }
 }

@@ -26,8 +26,7 @@ export async function requireSameWrites(
   log: LoggedChanges | undefined,
 ): Promise<void> {
   using later = await readSubtree(context, past.root, { withAttributes: true, withZxids: past.isBackup });
-  const isEnough = (listing: ChangeListing): boolean =>
-    listing.rememberedAfter <= past.zxid && (listing.hasAuthors || past.by === undefined);
+  const isEnough = (listing: ChangeListing): boolean => listing.rememberedAfter <= past.zxid;
   const recent = await RecentChanges.read(context, later, isEnough, log);
   if (past.by !== undefined) requireAuthors(recent.listing, past.zxid);
   using target = await targetOf(past, later, recent);

@@ -50,8 +50,7 @@ export async function runUndo(context: Context, root: string, options: UndoOptio
   const log = hasLog ? await LoggedChanges.read(context, root, from!, backup.zxid) : undefined;
   using present = await readSubtree(context, root, { withAttributes: true, withZxids: backup !== undefined });
   const isEnough = (listing: ChangeListing): boolean =>
-    (listing.hasAuthors || by === undefined) &&
-    (backup ? listing.rememberedAfter <= backup.zxid : until !== undefined && reaches(listing, until));
+    backup ? listing.rememberedAfter <= backup.zxid : until !== undefined && reaches(listing, until);
   const recent = await RecentChanges.read(context, present, isEnough, log);
   const cluster = backup || canConfirm(context) ? await readClusterName(context) : undefined;
   const isForeign = !!backup?.clusterUuid && !!cluster?.uuid && backup.clusterUuid !== cluster.uuid;

@@ -58,9 +58,9 @@ export async function targetOf(
 ): Promise<Target> {
   const { root } = present;
   const { listing, znodes } = recent;
-  const until = listing?.rememberedAfter ?? present.zxid;
-  const gap = listing === undefined || until > past.zxid || past.isForeign ? { after: past.zxid, until } : undefined;
-  const partialThrough = listing?.partialThrough ?? 0n;
+  const until = listing.rememberedAfter;
+  const gap = until > past.zxid || past.isForeign ? { after: past.zxid, until } : undefined;
+  const { partialThrough } = listing;
   const ttlGap = past.isBackup && partialThrough > past.zxid ? { after: past.zxid, until: partialThrough } : undefined;
   const builder = new Builder(past, present, znodes, gap, ttlGap);
   // An entry without data only brings its path into the merge.

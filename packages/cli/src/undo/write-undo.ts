@@ -1,5 +1,4 @@
 import { hexZxid } from '../base/zxid.js';
-import { commandLine } from '../framework/command-line.js';
 import { canConfirm, confirm } from '../framework/confirm.js';
 import type { Context } from '../framework/context.js';
 import { CommandError, EXIT_UNKNOWN } from '../output/explain-error.js';
@@ -94,7 +93,8 @@ export async function writeUndo(context: Context, undo: Undo): Promise<number> {
           : `Run ${again} again. It leaves what other clients have written.${rescue.hint}`,
     });
     await rescue.remove();
-    if (isWritten) output.note(reversalHint(context, root, present.zxid, recent, undoBy));
+    if (isWritten)
+      output.note(`${undoLine(context, root, present.zxid, ...(undoBy ? ['--by', undoBy] : []))} undoes this`);
     return code;
   } catch (error) {
     await (error instanceof CommandError && error.exitCode === EXIT_UNKNOWN ? rescue.trim() : rescue.remove());
@@ -102,16 +102,4 @@ export async function writeUndo(context: Context, undo: Undo): Promise<number> {
     const hint = await revertHint(context, undo);
     throw hint === undefined ? error : new CommandError(error.code, error.message, hint + rescue.hint, error);
   }
-}
-
-/** With servers before release 0.11, only `export` can read the earlier state. */
-function reversalHint(
-  context: Context,
-  root: string,
-  before: bigint,
-  { listing }: RecentChanges,
-  by: string | undefined,
-): string {
-  if (listing !== undefined) return `${undoLine(context, root, before, ...(by ? ['--by', by] : []))} undoes this`;
-  return `${commandLine(context, ['export', root, '--at', hexZxid(before)])} has the values from before this`;
 }

@@ -6,7 +6,6 @@ import { STREAMING } from '../engine/streaming.js';
 import type { Client } from './api/client.js';
 import { INTERNALS } from './internals.js';
 import { pollMembersWhileIdle } from './poll-members.js';
-import { refuseEarlierRecipes } from './refuse-earlier-recipes.js';
 import { ZklClient } from './zkl-client.js';
 
 /** The reason why a client with a custom transport cannot use `zkl+srv://`. */
@@ -27,7 +26,6 @@ export function createClientOver(
   bounds: Partial<ClientBounds> = {},
 ): Client {
   const resolved = resolveOptions(options, { discover: true, noClusterNames: NOT_ON_TCP });
-  refuseEarlierRecipes();
   const client = new ZklClient({ ...resolved, bounds: { ...resolved.bounds, ...bounds } }, open, STREAMING);
   pollMembersWhileIdle(client[INTERNALS].caller!);
   return client;

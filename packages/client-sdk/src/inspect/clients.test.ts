@@ -8,7 +8,6 @@ it('adds up the servers, puts the busiest owner first, and says whose clients ar
   const servers = [
     { serverId: 1, state: ClientsState.COMPLETE, clients: [quiet, { caller: 'app', watches: 5, sessions: 2 }] },
     { serverId: 2, state: ClientsState.PARTIAL, clients: [{ caller: 'app', watches: 7, attachedSessions: 3 }] },
-    { serverId: 3, state: ClientsState.EARLIER_RELEASE },
     { serverId: 4, state: ClientsState.NO_RESPONSE },
   ];
   const list = toClientList(create(ListClientsResponseSchema, { servers }));
@@ -18,7 +17,6 @@ it('adds up the servers, puts the busiest owner first, and says whose clients ar
   ]);
   expect(missingClientsNotes(list)).toEqual([
     'Server 2 reported only its 200 busiest owners.',
-    'Server 3 runs release 0.3 or earlier, which does not report its clients.',
     'Server 4 did not respond, so its clients are missing.',
   ]);
 });

@@ -30,7 +30,7 @@ export interface ClientList {
   /** The busiest first, by an owner's largest share of any figure. */
   readonly clients: readonly ClientUsage[];
   /** The servers whose clients are missing. `partial`: it reported only its 200 busiest owners. */
-  readonly missing: readonly { readonly serverId: number; readonly why: 'noResponse' | 'earlierRelease' | 'partial' }[];
+  readonly missing: readonly { readonly serverId: number; readonly why: 'noResponse' | 'partial' }[];
 }
 
 const CURRENT = [
@@ -42,13 +42,8 @@ const CURRENT = [
   'failuresPerSecond',
 ] as const;
 const SUMMED = [...CURRENT, 'attachedSessions', 'requests', 'failures', 'refusals'] as const;
-const WHY = new Map<ClientsState, ClientList['missing'][number]['why']>([
-  [ClientsState.EARLIER_RELEASE, 'earlierRelease'],
-  [ClientsState.PARTIAL, 'partial'],
-]);
 const NOTES = {
   noResponse: 'did not respond, so its clients are missing',
-  earlierRelease: 'runs release 0.3 or earlier, which does not report its clients',
   partial: 'reported only its 200 busiest owners',
 };
 
@@ -75,7 +70,7 @@ export function toClientList({ servers }: Pick<ListClientsResponse, 'servers'>):
     clients: all.sort((a, b) => shareOf(b) - shareOf(a) || b.requests - a.requests),
     missing: servers
       .filter(({ state }) => state !== ClientsState.COMPLETE)
-      .map(({ serverId, state }) => ({ serverId, why: WHY.get(state) ?? 'noResponse' })),
+      .map(({ serverId, state }) => ({ serverId, why: state === ClientsState.PARTIAL ? 'partial' : 'noResponse' })),
   };
 }
 

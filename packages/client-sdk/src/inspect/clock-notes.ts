@@ -35,7 +35,7 @@ export function clockFindings(servers: readonly Server[]): Finding[] {
     }
     if (isLeader && own.writesAheadMs > THRESHOLDS.clockSkewMsMax) {
       const problem = `new writes get a time ${spanOf(own.writesAheadMs)} ahead of the leader's clock, which stops scheduled jobs`;
-      const remedy = 'upgrade all servers to 0.7 or later, and run "zkl level --now"';
+      const remedy = 'run "zkl level --now"';
       const text = `${problem}; below feature level 6 the time never goes back: ${remedy}`;
       findings.push({ name: 'ZklLevelBehind', servers: [own.serverId], note: [text, 'bad'] });
     }

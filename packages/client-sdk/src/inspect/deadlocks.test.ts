@@ -40,12 +40,6 @@ it('handles a cycle that is longer than the call stack', { tags: 'slow' }, () =>
   expect(findDeadlocks(locks).map(({ length }) => length)).toEqual([20_000]);
 });
 
-it('ignores the queues of scheduled jobs, but not other locks of the same name', () => {
-  const crossed = (parent: string) => [lock(`${parent}/a/runners`, [1], [2]), lock(`${parent}/b/runners`, [2], [1])];
-  expect(groupsOf(...crossed('/schedules'))).toEqual([]);
-  expect(groupsOf(...crossed('/ci'))).toHaveLength(1);
-});
-
 it('ignores the consumers of queues, but not other locks of the same name', () => {
   const crossed = (a: string, b: string) => [lock(a, [1], [2]), lock(b, [2], [1])];
   expect(groupsOf(...crossed('/mails/takers', '/sms/takers'))).toEqual([]);

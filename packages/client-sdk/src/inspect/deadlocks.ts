@@ -10,8 +10,6 @@ interface Queue {
 
 /** The lock of one slot of a `runOnce` job: `<path>/<key>/running-<slot>`. */
 const JOB_SLOT = /[^/]\/running-[^/]*$/;
-/** The queue of a scheduled job, which servers before 0.6 list as a lock. */
-const JOB_QUEUE = /\/schedules\/[^/]+\/runners$/;
 /** The entry of a consumer of a `Queue`. The first one waits for an item, and never for a lock. */
 const CONSUMER = /[^/]\/takers\/lock-\d+$/;
 
@@ -38,7 +36,7 @@ export function withoutStandbys<Lock extends Queue>(locks: readonly Lock[]): Loc
   // A `Queue` has only one lock, so one with a sibling is the application's own.
   const isOfQueue = (lock: Lock): boolean =>
     locksBelow.get(parentOf(lock)) === 1 && lock.waiters.every(({ path }) => CONSUMER.test(path));
-  return contended.filter((lock) => !JOB_SLOT.test(lock.path) && !JOB_QUEUE.test(lock.path) && !isOfQueue(lock));
+  return contended.filter((lock) => !JOB_SLOT.test(lock.path) && !isOfQueue(lock));
 }
 
 /** {@link findDeadlocks} for the server, which has its own type of lock. */

@@ -48,8 +48,7 @@ const MODES = new Map<ProtoMode, LockMode>([
 
 /**
  * Reports on the whole cluster through one server: its members, sessions and locks. The reports
- * need no quorum, and show that server's state, which may be behind the leader's. Servers of
- * release 0.2 and earlier do not support these calls.
+ * need no quorum, and show that server's state, which may be behind the leader's.
  *
  * That server asks the others, so an inspector also works in browsers and through a tunnel.
  *
@@ -88,7 +87,7 @@ export class Inspector {
 
   /**
    * Returns what each caller or address holds and sends, added up over the servers that respond.
-   * Needs the right `observe`, and a server of release 0.4 or later.
+   * Needs the right `observe`.
    */
   async listClients(options: CallOptions = {}): Promise<ClientList> {
     checkArguments('listClients(options)', options, arguments[1]);

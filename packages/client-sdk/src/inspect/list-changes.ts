@@ -34,18 +34,15 @@ export interface ChangeListing {
   readonly archivedThrough: bigint;
   /** Up to this zxid, changes of TTL znodes and of containers with a value may be missing too. */
   readonly partialThrough: bigint;
-  /** The last zxid of each recent epoch that has ended. Servers of release 0.11 report none. */
+  /** The last zxid of each recent epoch that has ended. */
   readonly epochEnds: readonly bigint[];
-  /** False if a server up to release 0.12 has listed any part. Every author is then 0. */
-  readonly hasAuthors: boolean;
 }
 
 /**
  * Lists the changes at or below `path`, up to the zxid `until`.
  *
  * @param isEnough - If it returns false, the other servers are asked too, because the change
- *   history of each one reaches back only to its own last start, and some may report no authors.
- * @throws {@link ZklError} `UNIMPLEMENTED` from a server before release 0.11.
+ *   history of each one reaches back only to its own last start.
  */
 export async function listChanges(
   client: Client,
@@ -66,7 +63,7 @@ export async function listChanges(
       return endpoint ? access.ask(endpoint, question, soon) : access.read(question, options);
     });
   let best = await listAt();
-  if (isEnough(best) || (best.rememberedAfter === 0n && best.hasAuthors) || access.route.kind === 'server') return best;
+  if (isEnough(best) || best.rememberedAfter === 0n || access.route.kind === 'server') return best;
   if (access.options.discover) await access.learnMembers(soon).catch(ignoreIfDown);
   for (const endpoint of access.router.endpoints.filter(({ serverId }) => serverId !== undefined)) {
     const other = await listAt(endpoint).catch(ignoreIfDown);
@@ -77,8 +74,7 @@ export async function listChanges(
 
 function isBetter(one: ChangeListing, other: ChangeListing, isEnough: (listing: ChangeListing) => boolean): boolean {
   if (isEnough(one) !== isEnough(other)) return isEnough(one);
-  if (one.rememberedAfter !== other.rememberedAfter) return one.rememberedAfter < other.rememberedAfter;
-  return one.hasAuthors && !other.hasAuthors;
+  return one.rememberedAfter < other.rememberedAfter;
 }
 
 function ignoreIfDown(error: unknown): undefined {
@@ -95,7 +91,6 @@ async function allPages(
   const epochEnds: bigint[] = [];
   let [rememberedAfter, archivedThrough, partialThrough] = [0n, 0n, 0n];
   let sinceMs = 0;
-  let hasAuthors = true;
   let cursor = '';
   do {
     const page = await ask(cursor);
@@ -104,7 +99,6 @@ async function allPages(
     if (page.rememberedAfterZxid > rememberedAfter) rememberedAfter = page.rememberedAfterZxid;
     if (page.archivedThroughZxid > archivedThrough) archivedThrough = page.archivedThroughZxid;
     if (page.partialThroughZxid > partialThrough) partialThrough = page.partialThroughZxid;
-    hasAuthors &&= page.reportsAuthors;
     epochEnds.push(...page.epochEndZxids);
     sinceMs = Math.max(sinceMs, page.changesSinceMs);
     cursor = page.nextCursor;
@@ -116,7 +110,7 @@ async function allPages(
         type: type === ProtoType.CREATED ? 'created' : type === ProtoType.SET ? 'set' : 'deleted',
         path: caller.unrooted(path),
         caller: name,
-        author: hasAuthors ? author : 0n,
+        author,
         zxid,
         timeMs,
         dataLength,
@@ -124,5 +118,5 @@ async function allPages(
         deleted,
       }),
     );
-  return { changes, rememberedAfter, sinceMs, archivedThrough, partialThrough, epochEnds, hasAuthors };
+  return { changes, rememberedAfter, sinceMs, archivedThrough, partialThrough, epochEnds };
 }

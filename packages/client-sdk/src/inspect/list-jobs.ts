@@ -24,7 +24,6 @@ interface JobListing {
  *
  * @param parent - Undefined for all jobs. Those outside `/schedules` are named by their full paths.
  * @param now - The clock that decides what is overdue.
- * @throws {@link ZklError} `UNIMPLEMENTED` from a server before release 0.8.
  */
 export async function listJobs(
   client: Client,

@@ -49,9 +49,8 @@ export interface MemberOverview extends Member {
    *
    * - `unreachable`: the member has no peer connection.
    * - `noResponse`: it has one, but did not respond in time.
-   * - `earlierRelease`: it runs release 0.2 or earlier, which does not respond to this query.
    */
-  readonly absence: 'unreachable' | 'noResponse' | 'earlierRelease' | undefined;
+  readonly absence: 'unreachable' | 'noResponse' | undefined;
   /** The member's zkl version, if it is known. */
   readonly version: string | undefined;
   /** At most 32, oldest first. A restart clears them. */
@@ -145,7 +144,7 @@ export interface ZnodeAttributes extends Pick<ZnodeDescription, 'container' | 't
 export interface AttributesPage {
   /** The zxid of the state that this page shows. */
   readonly zxid: bigint;
-  /** The cluster's feature level, which decides what a copy can carry. 0 from release 0.3. */
+  /** The cluster's feature level, which decides what a copy can carry. */
   readonly featureLevel: number;
   /** Parents first. May be empty although more pages follow. */
   readonly znodes: readonly ZnodeAttributes[];

@@ -9,9 +9,6 @@ import type { DigestComparison, MemberOverview, Note, Overview } from './overvie
 import type { Finding } from './problems/facts.js';
 import { securityNotes } from './security-notes.js';
 
-/** The first feature level of release 0.3, which introduced InspectService. */
-const INSPECT_LEVEL = 3;
-
 export function toOverview(reply: OverviewResponse): Overview {
   if (reply.memberList === undefined) throw new GarbledReply('The reply has no member list');
   const list = toClusterMembers(reply.memberList);
@@ -58,12 +55,11 @@ function toMemberOverview(
     dataBytes: Number(report.dataBytes),
     dataBytesMax: Number(report.dataBytesMax),
   };
-  const whyNoReport = (known?.levelMax ?? INSPECT_LEVEL) < INSPECT_LEVEL ? 'earlierRelease' : 'noResponse';
   return {
     ...member,
     joining: member.role === 'observer' && member.wantsVote,
     status,
-    absence: status ? undefined : member.connected ? whyNoReport : 'unreachable',
+    absence: status ? undefined : member.connected ? 'noResponse' : 'unreachable',
     version: status?.version ?? known?.version,
     roleChanges: (report?.roleChanges ?? []).map((change) => ({
       ...fieldsOf(change),

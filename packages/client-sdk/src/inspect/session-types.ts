@@ -82,7 +82,7 @@ export interface LockEntry {
   readonly data: Uint8Array | undefined;
   /**
    * Set instead of `data` if that is too long: its length, and its beginning, which is empty beyond
-   * 4,096 bytes. Servers before 0.11 do not report it.
+   * 4,096 bytes.
    */
   readonly longData?: { readonly bytes: number; readonly start: Uint8Array };
   /** Undefined unless the caller has the right `observe`. Its `ephemerals` are empty. */

@@ -62,8 +62,8 @@ const REJOINED_AFTER_MS = 100;
  * Not guaranteed: nothing renews the lease or reports its loss, and closing the client does not
  * release it. If the work stays in one process, use `withLock`.
  *
- * @throws the reason of `signal`; {@link ZklError} the common errors, and `UNIMPLEMENTED` from a
- *   server before release 0.5. An entry that a failed call leaves in the queue ends with its TTL.
+ * @throws the reason of `signal`; {@link ZklError} the common errors.
+ *   An entry that a failed call leaves in the queue ends with its TTL.
  *
  * @example
  * ```ts

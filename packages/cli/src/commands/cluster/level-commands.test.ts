@@ -34,9 +34,9 @@ describe('the level in words', () => {
   });
 
   it('names who keeps it back', () => {
-    const members = [member(1), member(2, { version: undefined, levelMax: 0 }), member(3, { connected: false })];
+    const members = [member(1), member(2, { levelMax: 0 }), member(3, { connected: false })];
     expect(told({ members, plan: 'now' }).split('\n').slice(1)).toEqual([
-      'waiting for server 2: it runs release 0.1',
+      'waiting for server 2: it runs release 0.2.0',
       'waiting for server 3: it is not connected',
     ]);
   });

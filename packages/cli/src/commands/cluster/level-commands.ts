@@ -1,12 +1,5 @@
-import {
-  isZklError,
-  type CallOptions,
-  type Client,
-  type ClusterLevel,
-  type LevelMember,
-  type LevelPlan,
-} from '@zkl/client-sdk';
-import { CommandError, UsageError } from '../../output/explain-error.js';
+import { type ClusterLevel, type LevelMember, type LevelPlan } from '@zkl/client-sdk';
+import { UsageError } from '../../output/explain-error.js';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
 import type { OptionValues } from '../../framework/option-values.js';
 import { callOptions, type Context } from '../../framework/context.js';
@@ -78,9 +71,7 @@ async function level(
     throw new UsageError('these options cannot be combined', 'Use only one of --now, --hold, --release-hold.');
   const { cluster } = await context.connection.client();
   const call = callOptions(context);
-  const told = await orTooOld(cluster, call, () =>
-    plan === undefined ? cluster.level(call) : cluster.planLevel(plan, call),
-  );
+  const told = await (plan === undefined ? cluster.level(call) : cluster.planLevel(plan, call));
   const found = await asLeaderTells(context, told);
   const { members, risesInMs, ...facts } = found;
   const object = {
@@ -100,28 +91,6 @@ async function asLeaderTells(context: Context, told: ClusterLevel): Promise<Clus
   } catch {
     // The follower's response is still useful without the time.
     return told;
-  }
-}
-
-/**
- * Release 0.1 lacks these RPCs, and the client reports its response as a PROTOCOL error. Replaces
- * that with an error that tells the user to upgrade.
- */
-async function orTooOld<T>(cluster: Client['cluster'], call: CallOptions, ask: () => Promise<T>): Promise<T> {
-  try {
-    return await ask();
-  } catch (error) {
-    if (!isZklError(error, 'PROTOCOL')) throw error;
-    const version = await cluster.status(call).then(
-      (status) => status.version,
-      () => undefined,
-    );
-    if (version?.startsWith('0.1.') !== true) throw error;
-    throw new CommandError(
-      'UNIMPLEMENTED',
-      `the server runs release ${version}, which supports neither feature levels nor changing limits`,
-      'Upgrade all servers first; `status --json` shows the release of each.',
-    );
   }
 }
 
@@ -153,7 +122,7 @@ export function describeLevel({ level: now, levelMax, plan, members, risesInMs }
 
 function problemOf({ serverId, connected, levelMax, version }: LevelMember, next: number): string | undefined {
   if (!connected) return `server ${serverId}: it is not connected`;
-  if (levelMax < next) return `server ${serverId}: it runs release ${version ?? '0.1'}`;
+  if (levelMax < next) return `server ${serverId}: it runs release ${version}`;
   return undefined;
 }
 
@@ -172,9 +141,7 @@ async function limits(
   const call = callOptions(context);
   const isChange = valueBytesMax !== undefined || sessionsMax !== undefined;
   const wanted = { ...(valueBytesMax && { valueBytesMax }), ...(sessionsMax && { sessionsMax }) };
-  const inForce = await orTooOld(cluster, call, () =>
-    isChange ? cluster.setLimits(wanted, call) : cluster.limits(call),
-  );
+  const inForce = await (isChange ? cluster.setLimits(wanted, call) : cluster.limits(call));
   context.output.answer({ command: 'limits', ...inForce }, () =>
     [
       `value-bytes-max  ${inForce.valueBytesMax.toLocaleString('en')}`,

@@ -82,7 +82,7 @@ async function listMembers(context: Context): Promise<void> {
   if (problems.length > 0) output.note(formatProblems(problems, output.style, output.columns).join('\n'));
 }
 
-/** Unlike the member list, the overview needs release 0.3 and `observe`. A refusal is audited. */
+/** Unlike the member list, the overview needs `observe`. A refusal is audited. */
 async function overviewIfAllowed(
   { connection, signal }: Context,
   list: ClusterMembers,

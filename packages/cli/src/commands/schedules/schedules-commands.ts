@@ -202,16 +202,10 @@ async function readAll(context: Context, path: string | undefined): Promise<List
   const client = await context.connection.client();
   const options = callOptions(context);
   if (path !== undefined) return { jobs: await new Schedules(client, path).list(options) };
-  try {
-    const { jobs, isPartial } = await listJobs(client, undefined, options, Date.now);
-    // A caller who may read no job must get NO_AUTH, and not an empty list.
-    if (isPartial && jobs.length === 0) await client.exists(SCHEDULES_PATH, options);
-    return { jobs, limit: isPartial ? 'within your grants' : undefined };
-  } catch (error) {
-    if (!isZklError(error, 'UNIMPLEMENTED')) throw error;
-    const limit = `under ${SCHEDULES_PATH}; a server before 0.8 needs --path / to find all`;
-    return { jobs: await new Schedules(client).list(options), limit };
-  }
+  const { jobs, isPartial } = await listJobs(client, undefined, options, Date.now);
+  // A caller who may read no job must get NO_AUTH, and not an empty list.
+  if (isPartial && jobs.length === 0) await client.exists(SCHEDULES_PATH, options);
+  return { jobs, limit: isPartial ? 'within your grants' : undefined };
 }
 
 async function show(

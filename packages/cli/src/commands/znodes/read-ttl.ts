@@ -22,7 +22,7 @@ export async function readTtl(
     const expiry = stat.numChildren > 0 ? 'does not expire while it has children' : `expires after ${from}`;
     return { fields: { ttlMs }, lines: line(`${ttlMs / unitMs}${unit}   ${expiry}`) };
   } catch (error) {
-    // The stat is still of use, as from a server of release 0.2.
+    // The stat is still of use.
     if (!isZklError(error) || error.code === 'ABORTED') throw error;
     return { fields: { ttlError: error.code }, lines: line(`unknown: ${error.code}`) };
   }

@@ -11,7 +11,7 @@ import type { Activity } from '../../undo/activities.js';
 import { lastChangesOf, showLastChanges } from '../../undo/change-list.js';
 import { isSameValue } from '../../undo/decide.js';
 import { doubtsAbout, partialNote } from '../../undo/doubts.js';
-import { reaches, requireListing, USE_BACKUP } from '../../undo/earlier-state.js';
+import { reaches, USE_BACKUP } from '../../undo/earlier-state.js';
 import { operationAt } from '../../undo/operations.js';
 import { RecentChanges } from '../../undo/recent-changes.js';
 import { undoLine } from '../../undo/undo-line.js';
@@ -32,7 +32,7 @@ export async function showRecentChanges(
   await requirePast(context, path, since);
   using present = await readSubtree(context, path, { withAttributes: true });
   const recent = await RecentChanges.read(context, present, (each) => since !== undefined && reaches(each, since));
-  const listing = requireListing(recent);
+  const { listing } = recent;
   const isWanted = ({ zxid, timeMs }: Pick<PastChange, 'zxid' | 'timeMs'>): boolean =>
     since === undefined || ('zxid' in since ? zxid > toBigint(since.zxid) : timeMs > since.timeMs);
   const changes = listing.changes.filter((each) => isWanted(each) && (recursive === true || each.path === path));
@@ -78,7 +78,7 @@ export async function showUndoOfDeletion(
   const { top, atOnce } = await deletedAncestors(context, path, zxid, isLocal);
   const recent = isLocal ? undefined : await readChanges(context, top, zxid);
   if (hasValue && !(recent && isUnrepaired(recent, path, zxid))) return;
-  if (recent?.listing === undefined) {
+  if (recent === undefined) {
     const line = undoLine(context, atOnce, zxid - 1n);
     return output.note(`${line} goes back to before this write. Earlier writes of the same deletion are unknown.`);
   }

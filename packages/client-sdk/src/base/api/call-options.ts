@@ -77,7 +77,7 @@ export interface CreateOptions extends CallOptions, CreateModeOptions {
   readonly ifAbsent?: boolean | undefined;
   /**
    * Also create the missing ancestors, as persistent znodes with null data, in the same atomic
-   * write. Ancestors above the caller's grant must exist. Needs servers of release 0.3. Default:
+   * write. Ancestors above the caller's grant must exist. Default:
    * false.
    */
   readonly parents?: boolean | undefined;

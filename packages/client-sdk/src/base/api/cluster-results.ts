@@ -64,9 +64,7 @@ export interface ServerStatus {
   readonly history: string | undefined;
   /** If the cluster was restored from a backup: the cluster UUID of the backed-up cluster. */
   readonly parentHistory: string | undefined;
-  /** Undefined for servers of earlier releases, which have no access control. */
   readonly security?: SecurityStatus | undefined;
-  /** Undefined for servers of release 0.6 and earlier. */
   readonly clock?: ClockStatus | undefined;
 }
 
@@ -100,8 +98,7 @@ export interface Member {
   /** An observer replicates the data and serves clients, but has no vote. */
   readonly role: 'voter' | 'observer';
   /**
-   * False if the server runs with the option `observer`, and so is never promoted. Servers of
-   * release 0.2 and earlier report false here and in `connected`.
+   * False if the server runs with the option `observer`, and so is never promoted.
    */
   readonly wantsVote: boolean;
   /** Whether this is the reporting server, or has a connection to it. */

@@ -32,7 +32,7 @@ export interface WatchOptions {
   /**
    * Report missed changes as a `reset` event without znodes, instead of a snapshot of the scope.
    * Use it to follow a large subtree without keeping a copy of it. It also empties the event of
-   * `snapshot`. Servers of release 0.2 and earlier ignore it. Default: false.
+   * `snapshot`. Default: false.
    */
   readonly reportGaps?: boolean | undefined;
   /**

@@ -54,7 +54,7 @@ export interface ZnodeCalls {
    * restarted server has a shorter change history; the client then asks the other servers. To
    * restore an earlier value, write it with `set`. A path that never existed has no versions.
    *
-   * @throws {@link ZklError} `UNIMPLEMENTED` from servers of earlier releases, `BAD_ARGUMENTS`, and
+   * @throws {@link ZklError} `BAD_ARGUMENTS` and
    *   the common errors.
    *
    * @example
@@ -82,8 +82,8 @@ export interface ZnodeCalls {
    * znode instead, as a heartbeat needs.
    *
    * @throws {@link ZklError} `NO_NODE` (an ancestor above the caller's grant does not exist),
-   *   `NO_CHILDREN_FOR_EPHEMERALS`, `BAD_ARGUMENTS`, `VALUE_TOO_LARGE`, `UNIMPLEMENTED` from
-   *   servers of release 0.2, `NODE_EXISTS` with `ttlMs`, and the common errors.
+   *   `NO_CHILDREN_FOR_EPHEMERALS`, `BAD_ARGUMENTS`, `VALUE_TOO_LARGE`,
+   *   `NODE_EXISTS` with `ttlMs`, and the common errors.
    */
   put(path: string, data: DataInput, options?: PutOptions): Promise<PutResult>;
   /**

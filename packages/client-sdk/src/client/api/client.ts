@@ -81,7 +81,7 @@ export interface ClusterApi {
    * with an unknown outcome is not repeated. Needs the right `operate`.
    *
    * @throws {@link ZklError} `BAD_ARGUMENTS` if the server is not a voter; `NO_QUORUM` if it is not
-   *   available; `UNIMPLEMENTED` while a member runs release 0.2 or earlier.
+   *   available.
    */
   transferLeadership(serverId?: number, options?: CallOptions): Promise<number>;
   /**

@@ -25,7 +25,7 @@ export interface ClusterView {
   readonly epoch: number;
   /** The zxid of the server's member list. */
   readonly membersZxid?: bigint;
-  /** That list, if the server has sent it unasked. Release 0.3 never does. */
+  /** That list, if the server has sent it unasked. */
   readonly sentMembers?: readonly ListedMember[] | undefined;
 }
 

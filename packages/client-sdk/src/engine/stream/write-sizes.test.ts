@@ -87,14 +87,4 @@ describe('writes and what a server takes', () => {
     expect(messages.slice(0, 2).map(({ writes }) => writes)).toEqual([1, 1]);
     expect(messages.length).toBeLessThan(7);
   });
-
-  it('stays within what a server of an earlier release reads, which was four thirds of a value and 64 KiB', () => {
-    for (const valueBytesMax of [1_024, 65_536, 1_048_576]) {
-      const taken = Math.ceil((valueBytesMax * 4) / 3) + 65_536;
-      const operations = Array.from({ length: 400 }, (_, i) => set(i % 50 === 49 ? valueBytesMax : 1_000));
-      const { messages, refused } = send(operations, { valueBytesMax, writeBytesMax: 0 });
-      expect(refused).toEqual([]);
-      expect(Math.max(...messages.map(({ bytes }) => bytes))).toBeLessThan(taken - 8);
-    }
-  });
 });

@@ -7,8 +7,6 @@ import type { Operation } from '../shared/operation.js';
  * single operation may be larger, and is then sent on its own.
  */
 const MESSAGE_BYTES = 131_072;
-/** The maximum overhead of a message around one write, in bytes. */
-const FRAME_BYTES = 64;
 
 /** The size limits of a stream's server, in bytes. */
 export interface WriteSizes {
@@ -23,17 +21,10 @@ export interface WriteSizes {
 /** The limits until a server has reported its own. */
 export const ANY_SIZE: WriteSizes = { value: Infinity, write: Infinity, message: MESSAGE_BYTES };
 
-/**
- * Reads the limits from a welcome message. Servers of earlier releases do not report the write
- * limit, so it is derived from the value limit as they do.
- */
+/** Reads the limits from a welcome message. */
 export function sizesOf({ valueBytesMax, writeBytesMax }: AttachWelcome): WriteSizes {
   if (valueBytesMax === 0) return ANY_SIZE;
-  if (writeBytesMax > 0) return { value: valueBytesMax, write: writeBytesMax, message: MESSAGE_BYTES };
-  const taken = Math.ceil((valueBytesMax * 4) / 3) + 65_536;
-  // A message holds up to this many bytes, plus one last operation of at most the same size.
-  const message = Math.min(MESSAGE_BYTES, Math.floor(taken / 2) - FRAME_BYTES);
-  return { value: valueBytesMax, write: taken - FRAME_BYTES, message };
+  return { value: valueBytesMax, write: writeBytesMax, message: MESSAGE_BYTES };
 }
 
 /** The error for a write that is too large for any server; undefined if it may be sent. */

@@ -30,7 +30,6 @@ export interface ServerReport {
   readonly dataBytes: number;
   /** 0 if there is no limit. */
   readonly dataBytesMax: number;
-  /** Undefined before release 0.11. */
   readonly diagnostics: Diagnostics | undefined;
   /** Why it has lost its leadership, for each recent time, oldest first. */
   readonly lostLeaderships: readonly string[];

@@ -22,14 +22,15 @@ const OF_STATUS: readonly ProblemName[] = [
   'ZklOpenToEverybody',
   'ZklPoliciesDiffer',
 ];
-const AFTER_RELEASE_0_11: readonly ProblemName[] = ['ZklInodesRunOut', 'ZklOverloaded', 'ZklDataDirectoryLost'];
 const OF_DIAGNOSTICS: readonly ProblemName[] = [
   'ZklDiskHangs',
   'ZklDiskFillsUp',
   'ZklFollowerLags',
   'ZklMayBootstrap',
   'ZklClientLimited',
-  ...AFTER_RELEASE_0_11,
+  'ZklInodesRunOut',
+  'ZklOverloaded',
+  'ZklDataDirectoryLost',
 ];
 const OF_JOBS: readonly ProblemName[] = ['ZklJobFailed', 'ZklJobUnhealthy'];
 
@@ -64,38 +65,19 @@ export function notCheckedOf(facts: ClusterFacts): NotChecked[] {
     idsOf(({ serverId, status }) => status !== undefined && reportOf(serverId) === undefined),
   );
   addServers(
-    OF_DIAGNOSTICS,
-    'release 0.10 or earlier on',
-    idsOf(({ serverId }) => reportOf(serverId) !== undefined && reportOf(serverId)?.diagnostics === undefined),
-  );
-  addServers(
-    AFTER_RELEASE_0_11,
-    'release 0.11 on',
-    idsOf(
-      ({ serverId }) => reportOf(serverId)?.diagnostics !== undefined && !reportOf(serverId)?.diagnostics?.loopStalls,
-    ),
-  );
-  addServers(
     ['ZklDataDirectoryLost'],
-    'release 0.12, or a slow disk, on',
-    idsOf(({ serverId }) => {
-      const diagnostics = reportOf(serverId)?.diagnostics;
-      return diagnostics?.loopStalls !== undefined && diagnostics.directoryFault === undefined;
-    }),
-  );
-  addServers(
-    ['ZklClockSkew'],
-    'release 0.6 or earlier on',
-    idsOf(({ status }) => status !== undefined && status.clock === undefined),
+    'a slow disk on',
+    idsOf(
+      ({ serverId }) =>
+        reportOf(serverId) !== undefined && reportOf(serverId)?.diagnostics?.directoryFault === undefined,
+    ),
   );
   addServers(
     ['ZklDiskFillsUp', 'ZklInodesRunOut'],
     'the disk was not measured on',
     idsOf(({ serverId }) => reportOf(serverId)?.diagnostics?.diskSizeBytes === 0),
   );
-  // Servers of release 0.2 and earlier have no overview.
-  const hasOverview = members.every(({ status }) => !/^0\.[12]\./.test(status?.version ?? ''));
-  if (reports.length === 0 && hasOverview)
+  if (reports.length === 0)
     gaps.push({ names: OF_DIAGNOSTICS, reason: 'the request for the overview has failed', failed: true });
   if (level === undefined) gaps.push({ names: ['ZklLevelBehind'], reason: 'no server reported the feature level' });
   return [...gaps, ...gapsInData(data)];

@@ -27,8 +27,6 @@ export function observationsOf(facts: ClusterFacts, span: (ms: number) => string
     const times = count === 1 ? 'once' : `${count} times`;
     lines.push(`server ${serverId} has refused credentials ${times} in 10 minutes, last ${last}`);
   }
-  if (reports.some(({ diagnostics }) => diagnostics?.loopStalls === undefined))
-    lines.push('not checked on servers of release 0.11 or earlier: waits for locks, refused credentials');
   return [...serverNotesOf(facts, span), ...lines.map(escapeControls)];
 }
 

@@ -133,12 +133,11 @@ it('says what it could not check', () => {
     'no report in time from server 2',
   ]);
   expect(reasonsOf({ reports: reportsOf({ diskSizeBytes: 0 }) })).toEqual(['the disk was not measured on server 1']);
-  expect(reasonsOf({ reports: reportsOf({ loopStalls: undefined }) })).toEqual(['release 0.11 on server 1']);
-  expect(reasonsOf({ reports: reportsOf({ directoryFault: undefined }) })).toEqual([expect.stringContaining('0.12')]);
+  expect(reasonsOf({ reports: reportsOf({ directoryFault: undefined }) })).toEqual(['a slow disk on server 1']);
   expect(reasonsOf({ data: dataOf({ jobsChecked: false, locksChecked: false, isPartial: true }) })).toHaveLength(3);
 });
 
-it('tells a check that has failed from one that a release or a right prevents', () => {
+it('tells a check that has failed from one that a right prevents', () => {
   const hasFailed = (fields: Partial<ClusterFacts>): boolean =>
     notCheckedOf(factsOf(fields)).some(({ failed }) => failed);
   const failures = [
@@ -148,11 +147,8 @@ it('tells a check that has failed from one that a release or a right prevents', 
     { members: [full(1)], leaderId: 0 },
   ];
   expect(failures.map(hasFailed)).toEqual([true, true, true, true]);
-  const hidden = [
-    { data: 'the server that was asked runs release 0.10 or earlier' },
-    { data: dataOf({ isPartial: true }) },
-  ];
-  expect(hidden.map(hasFailed)).toEqual([false, false]);
+  const hidden = [{ data: dataOf({ isPartial: true }) }];
+  expect(hidden.map(hasFailed)).toEqual([false]);
 });
 
 it('mentions a long wait and refused credentials, which are no problems', () => {

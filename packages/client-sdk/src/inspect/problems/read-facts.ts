@@ -21,7 +21,7 @@ export interface FullOverview extends Overview {
   readonly reports: readonly ServerReport[];
 }
 
-/** Needs the right `observe`, and release 0.3. */
+/** Needs the right `observe`. */
 export function readOverview(client: Client, { address, ...options }: ReadFactsOptions): Promise<FullOverview> {
   const { clusterAccess: access } = callerOf(client);
   const result = (reply: OverviewResponse): FullOverview => ({
@@ -72,9 +72,7 @@ export async function readDataFacts(
     return await (endpoint ? access.ask(endpoint, question, options) : access.read(question, options));
   } catch (error) {
     if (!isZklError(error) || error.code === 'ABORTED') throw error;
-    return error.code === 'UNIMPLEMENTED'
-      ? 'the server that was asked runs release 0.10 or earlier'
-      : `${REQUEST_FAILED} ${error.code}`;
+    return `${REQUEST_FAILED} ${error.code}`;
   }
 }
 

@@ -2,12 +2,10 @@ import { expect, it, vi } from 'vitest';
 import manifest from '../../../package.json' with { type: 'json' };
 import type { Session } from '../../client/api/session.js';
 import { RELEASE } from '../../client/internals.js';
-import { createClient } from '../../index.js';
 import { fakeInternals } from '../../testing/fake-internals.js';
 import { internalsOf, openSessionOf } from './internals-of.js';
 
 const KEY = Symbol.for('zkl.internals');
-const OF_0_5 = { caller: {}, multiRead: {} };
 
 it('the release that a client states is not behind the version of the package', () => {
   const released = manifest.version.split('.').slice(0, 2).join('.');
@@ -19,20 +17,14 @@ it('accepts a client of another copy of this release', () => {
   expect(internalsOf({ [KEY]: internals })).toBe(internals);
 });
 
-it.each([
-  ['0.5 or earlier', OF_0_5],
-  ['0.6', { ...OF_0_5, clientName: '' }],
-  ['99.0', { [KEY]: fakeInternals({ release: '99.0' }) }],
-])('refuses a client of release %s, also behind a wrapper', async (release, other) => {
-  const message = `The client is from @zkl/client-sdk ${release}, but the recipe is from ${RELEASE}`;
-  expect(() => internalsOf(other)).toThrow(message);
-  const close = vi.fn();
-  const session = () => Promise.resolve({ ...other, close } as unknown as Session);
-  await expect(openSessionOf({ session }, {})).rejects.toThrow(message);
-  expect(close).toHaveBeenCalled();
-});
-
-it('a client refuses the recipes of earlier releases', async () => {
-  await using client = createClient('zkl://127.0.0.1:1');
-  expect(() => Reflect.get(client, 'drain') as unknown).toThrow(`${RELEASE}, but the recipe is from 0.6 or earlier`);
-});
+it.each([['99.0', { [KEY]: fakeInternals({ release: '99.0' }) }]])(
+  'refuses a client of release %s, also behind a wrapper',
+  async (release, other) => {
+    const message = `The client is from @zkl/client-sdk ${release}, but the recipe is from ${RELEASE}`;
+    expect(() => internalsOf(other)).toThrow(message);
+    const close = vi.fn();
+    const session = () => Promise.resolve({ ...other, close } as unknown as Session);
+    await expect(openSessionOf({ session }, {})).rejects.toThrow(message);
+    expect(close).toHaveBeenCalled();
+  },
+);

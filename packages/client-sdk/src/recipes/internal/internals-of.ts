@@ -48,7 +48,6 @@ export function internalsOf(via: object): Internals {
 export function checkRelease(via: object): void {
   const internals = ifPermitted(() => (via as Carrier)[INTERNALS] ?? (via as Carrier).transaction?.()[INTERNALS]);
   if (internals !== undefined) checked(internals);
-  else refuseEarlierClient(via);
 }
 
 export function diagnosticsOf(via: object): Diagnostics {
@@ -100,15 +99,7 @@ export function untilClosing(client: object, own: AbortSignal): AbortSignal {
 
 function ownInternals(via: object): Internals | undefined {
   const internals = (via as Carrier)[INTERNALS];
-  if (internals !== undefined) return checked(internals);
-  refuseEarlierClient(via);
-  return undefined;
-}
-
-/** Clients did not state their release before 0.7. */
-function refuseEarlierClient(via: object): void {
-  if (ifPermitted(() => 'caller' in via && 'multiRead' in via) === true)
-    throw otherReleaseError('clientName' in via ? '0.6' : '0.5 or earlier', RELEASE);
+  return internals && checked(internals);
 }
 
 function checked(internals: Internals): Internals {

@@ -3,7 +3,7 @@ import { hashText } from '../internal/hash-text.js';
 /** The names of each worker's partitions, by worker. */
 export type Assignment = ReadonlyMap<string, readonly string[]>;
 
-/** What a worker has published. Release 0.3 writes and reads only `partitions`. */
+/** What a worker has published. */
 export interface WorkerRecord {
   readonly partitions: ReadonlySet<string>;
   /** The partitions whose handlers keep failing in this worker. */

@@ -17,10 +17,11 @@ const stepOf = (record: JobRecord, token: bigint | undefined, first = record) =>
   planCancel(record, { token }, findTarget(first, 'job', undefined));
 const failure = (startedAt: number): EndedRun => ({ scheduledAt: TIME, attempts: 3, outcome: 'failed', startedAt });
 
-it('the mark leaves an earlier release no attempt, and a second one changes nothing', () => {
+it('a second mark changes nothing, and the attempts in a mark of 0.13 are read', () => {
+  const mark = recordOf({ ...RUNNING, isCancelled: true });
+  for (const record of [recordOf({ ...RUNNING, isStopping: true }), mark])
+    expect(stepOf(record, 7n)).toEqual({ kind: 'mark', record: mark });
   const marked = recordOf({ ...RUNNING, isCancelled: true, attempts: 1_000, attemptsMade: 2 });
-  for (const record of [recordOf({ ...RUNNING, isStopping: true }), marked])
-    expect(stepOf(record, 7n)).toEqual({ kind: 'mark', record: marked });
   expect(endCancelled(marked).runs).toEqual([{ ...CANCELLED, error: 'The run was cancelled' }]);
   expect(() => parseRecord(JSON.stringify(marked).replace('Made":2', 'Made":"2"'), '/job')).toThrow('damaged');
 });

@@ -3,11 +3,10 @@
  * run that no instance is executing. A running attempt only gets a mark, and its runner records the
  * outcome when the function has ended.
  */
-import { makeError } from '../../base/api/zkl-error.js';
 import { badArguments, show } from '../../base/options/validate.js';
 import { isSameSecond, timeText, type EndedRun, type JobRecord } from './job-record.js';
 import type { JobZnodes } from './job-znodes.js';
-import { ATTEMPTS_MAX, endCancelled } from './plan.js';
+import { endCancelled } from './plan.js';
 
 /** The run that a call has found open. It cancels no other, however often it has to read again. */
 export interface Target {
@@ -40,7 +39,6 @@ export function findTarget({ current, runs }: JobRecord, name: string, scheduled
   );
 }
 
-/** @throws {@link ZklError} `UNIMPLEMENTED` if the attempt's instance would not notice the mark. */
 export function planCancel(record: JobRecord, { token }: Pick<JobZnodes, 'token'>, target: Target): CancelStep {
   const outcomes = outcomesOf(record.runs, target.scheduledAt);
   // The record drops its oldest outcomes, so the earlier ones may have become fewer.
@@ -49,18 +47,8 @@ export function planCancel(record: JobRecord, { token }: Pick<JobZnodes, 'token'
   const { current } = record;
   if (current?.scheduledAt !== target.scheduledAt) return { kind: 'forgotten' };
   if (token === undefined || current.token !== String(token)) return { kind: 'end', record: endCancelled(record) };
-  if (current.cancellableToken !== current.token)
-    throw makeError({
-      code: 'UNIMPLEMENTED',
-      message: `The run of ${show(target.name)} was not cancelled, because its instance ${show(current.instance)} has release 0.12 or earlier`,
-      outcome: 'rejected',
-      hint: 'Pause the job, stop that instance, cancel again, and resume the job',
-    });
-  // A successor of 0.12 or earlier ignores the mark. It starts no further attempt only if all are
-  // used up, and the last one was not interrupted by a shutdown.
-  const { isStopping: _isStopping, attempts, attemptsMade = attempts, ...run } = current;
-  const marked = { ...run, isCancelled: true, attempts: ATTEMPTS_MAX, attemptsMade };
-  return { kind: 'mark', record: { ...record, current: marked } };
+  const { isStopping: _isStopping, ...run } = current;
+  return { kind: 'mark', record: { ...record, current: { ...run, isCancelled: true } } };
 }
 
 function outcomesOf(runs: readonly EndedRun[], scheduledAt: number): EndedRun[] {

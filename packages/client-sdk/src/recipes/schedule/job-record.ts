@@ -33,7 +33,7 @@ export interface RunRecord {
   readonly isRetry?: boolean | undefined;
   /** An operator has cancelled it. Its outcome is `failed`, which all releases can repeat. */
   readonly isCancelled?: boolean | undefined;
-  /** The true number of attempts, where a cancellation has raised `attempts`: see `cancel.ts`. */
+  /** The true number of attempts, where a cancellation of 0.13 has raised `attempts`. */
   readonly attemptsMade?: number | undefined;
   // These describe the latest attempt.
   readonly instance?: string | undefined;

@@ -128,8 +128,7 @@ export class Schedules {
    * `failed` with `isCancelled`, so `retry` can repeat it, unless it has succeeded nevertheless or
    * has just failed by itself. The call never cancels a run that starts after its first read.
    *
-   * @throws {@link BadArgumentsError} if there is no such run, and {@link ZklError} `UNIMPLEMENTED`
-   *   if an instance of 0.12 or earlier is running it. Nothing is written then.
+   * @throws {@link BadArgumentsError} if there is no such run. Nothing is written then.
    * @throws {@link TimeoutError} if the run has not ended in time. It stays cancelled, and keeps
    *   the job's lock until its function ends.
    */

@@ -110,10 +110,7 @@ function Actions({ overview, member, onAction }: RowProps) {
   );
 }
 
-function explainAbsence({ absence, health, version, serverId }: MemberOverview, overview: Overview): string {
-  const lag = lagOf(overview, serverId);
-  if (absence === 'earlierRelease')
-    return `Runs ${version ?? 'an earlier release'}, which sends no report.${lag === undefined ? '' : ` Lag: ${lag}.`}`;
+function explainAbsence({ absence, health }: MemberOverview, overview: Overview): string {
   if (absence === 'noResponse') return 'Connected, but did not report in time.';
   if (health === undefined) return `No peer connection from server ${overview.serverId}.`;
   return `No peer connection to the leader. Silent for ${shortDuration(health.silentMs)}.`;
