@@ -2,14 +2,14 @@
 import { writeFile } from 'node:fs/promises';
 import { createClient } from '@connectrpc/connect';
 import { createClient as createSdk } from '@zkl/client-sdk';
-import { ClusterService, HistoryService, ZnodeService } from '@zkl/protocol';
+import { HistoryService, ZnodeService } from '@zkl/protocol';
 import { appendEncodedWrite, asCaller, ByteWriter, encodeCommand } from '@zkl/wire';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { StreamClient } from '../server/stream-client.js';
 import { Cleanup } from '../support/cleanup.js';
 import { type Cluster, startCluster } from '../support/cluster.js';
 import { until } from '../support/until.js';
-import { codeOf, exchange, fileWith, POLICY, tokenOf, transportOf, untilRisen, WAYS, type Way } from './support.js';
+import { codeOf, exchange, fileWith, POLICY, tokenOf, transportOf, WAYS, type Way } from './support.js';
 
 const cleanup = new Cleanup();
 let cluster: Cluster;
@@ -26,32 +26,14 @@ async function setPolicy(text: string): Promise<void> {
 }
 
 beforeAll(async () => {
-  policyFile = await fileWith(cleanup, `enforce: false\n${POLICY}`);
+  policyFile = await fileWith(cleanup, POLICY);
   cluster = await startCluster(cleanup, 3, {
     auth: { policyFile },
-    dependencies: { levelMax: 2 },
     limits: { ephemeralsTogetherMax: 2 },
     timing: { electionTimeoutMs: 3_000, leaderGraceMs: 30_000 },
   });
 });
 afterAll(() => cleanup[Symbol.asyncDispose]());
-
-it('enforcing a policy raises the feature level to 2, and applies each write in flight once', async () => {
-  const calls = createClient(ClusterService, as('ops'));
-  await using client = sdkOf('ops');
-  await client.create('/count');
-  expect((await calls.getLevel({})).level).toMatchObject({ level: 1, levelMax: 1 });
-  const risen = { is: false };
-  const rising = setPolicy(POLICY)
-    .then(() => Promise.all(IDS.map((id) => untilRisen(as('ops', id)))))
-    .finally(() => (risen.is = true));
-  let writes = 0;
-  for (let after = 0; after < 2; after += Number(risen.is), writes += 8) {
-    await Promise.all(Array.from({ length: 8 }, () => client.set('/count', 'x')));
-  }
-  await rising;
-  expect((await client.get('/count')).stat.version).toBe(writes);
-});
 
 it.each(WAYS)(
   "a caller that reuses another's write id gets neither its response nor its data, over %s",

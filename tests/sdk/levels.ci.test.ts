@@ -22,33 +22,6 @@ async function codeOf(call: Promise<unknown>): Promise<string> {
 }
 
 describe('the feature level of a cluster', () => {
-  it('the feature level rises from 3 to 4 as soon as a follower enables ZooKeeper clients, while level 7 still waits', async () => {
-    await using cleanup = new Cleanup();
-    const cluster = await startCluster(cleanup, 3, {
-      timing: { upgradeDelayMs: NEVER_MS },
-      dependencies: { levelMax: 4 },
-    });
-    const client = clientOf(cleanup, cluster.servers.values());
-    const untilLevel = (level: number) =>
-      until(`level ${level}`, async () => (await client.cluster.level()).level === level);
-    await untilLevel(3);
-    for (const id of cluster.ids) await cluster.serve([id], { dependencies: {} });
-    await cluster.untilUp();
-    const follower = ((await cluster.untilLeader()) % 3) + 1;
-    for (const enabled of [true, false]) {
-      await cluster.stop([follower]);
-      await cluster.start(follower, { zookeeper: { enabled }, dependencies: {} });
-      await untilLevel(4);
-      await client.create(`/${enabled}`);
-      await cluster.untilConverged();
-    }
-    expect(await client.cluster.level()).toMatchObject({
-      level: 4,
-      levelMax: 7,
-      members: [1, 2, 3].map(() => ({ levelPrepared: 4 })),
-    });
-  });
-
   it('the feature level of a new cluster rises automatically, after which limits change on all servers at once', async () => {
     await using cleanup = new Cleanup();
     const cluster = await startCluster(cleanup, 3, { timing: { upgradeDelayMs: NEVER_MS } });

@@ -10,7 +10,7 @@ import {
 } from '@zkl/client-sdk';
 import { partsOf } from '@zkl/client-sdk/internal';
 import { createClient as createWebClient } from '@zkl/client-sdk/web';
-import { CreateMode, Outcome, ZnodeService } from '@zkl/protocol';
+import { CreateMode, ZnodeService } from '@zkl/protocol';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { fileWith, hashOf, tokenOf, transportOf, type Way } from '../auth/support.js';
 import { connectTo, detailOf, WAIT_FOR_LEADER } from '../server/clients.js';
@@ -224,17 +224,11 @@ describe.each([3, 2])('at feature level %i', (level) => {
     await cluster.start(leader);
   });
 
-  it('a create with parents and a write id is accepted only if no retry can reach a server that ignores `parents`', async () => {
+  it('a create with parents and a write id is applied once', async () => {
     const writeId = { clientId: 'd'.repeat(22), requestId: 1n };
     const request = { path: '/apps/a/ids/n-', mode: CreateMode.PERSISTENT_SEQUENTIAL, parents: true, writeId };
     const znodes = znodesAt(await cluster.untilLeader(), 'app');
-    if (level < 3) {
-      expect(await detailOf(znodes.create(request))).toMatchObject({
-        code: 'UNIMPLEMENTED',
-        outcome: Outcome.REJECTED,
-      });
-      expect(await ops.exists('/apps/a/ids')).toBeUndefined();
-    } else expect(await znodes.create(request)).toMatchObject({ path: (await znodes.create(request)).path });
+    expect(await znodes.create(request)).toMatchObject({ path: (await znodes.create(request)).path });
   });
 });
 

@@ -39,10 +39,7 @@ export const LEVEL_OF_CALLERS = 2;
  */
 export const LEVEL_OF_MEMBERS = 3;
 
-/**
- * From this feature level on, a cluster can serve ZooKeeper's clients. It is a goal of its own
- * only if the servers are configured for them.
- */
+/** From this feature level on, a cluster can serve ZooKeeper's clients. */
 export const LEVEL_OF_ZOOKEEPER = 4;
 
 /** From this feature level on, a transaction may have `advanceSequence` steps. */
@@ -69,11 +66,8 @@ export const LEVEL_OF_CLOCK_STEPS = 6;
 /** From this feature level on, the marker of `implicit-containers.ts` takes effect. */
 export const LEVEL_OF_IMPLICIT_CONTAINERS = 7;
 
-/**
- * The feature level that a cluster without an enforced access policy moves to while one of its
- * members runs release 0.2.
- */
-export const LEVEL_WITHOUT_POLICY = 1;
+/** From this feature level on, snapshots store the cluster UUID and the limits. */
+export const LEVEL_OF_RULES = 1;
 
 /** The highest feature level that this release supports. */
 export const LEVEL_MAX = LEVEL_RELEASES.length - 1;

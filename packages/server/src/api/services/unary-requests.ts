@@ -54,7 +54,7 @@ import { zxidFromBigint, zxidToBigint } from '../../base/zxid-codec.js';
 export interface UnaryRequestsDependencies extends WriteRules, WritePathDependencies, ReadPathDependencies {
   readonly serverId: ServerId;
   readonly state: ZnodeStateMachine;
-  readonly levelGate: Pick<LevelGate, 'refusal' | 'refusalOfParentsField'>;
+  readonly levelGate: Pick<LevelGate, 'refusal'>;
   readonly admission: Admission;
   readonly owners: Owners;
   readonly replicatedLimits: ReplicatedLimits;
@@ -158,9 +158,6 @@ export class UnaryRequests {
       const encoded = encodeCommand(command, { writeId, session: credentials?.session });
       const operation = admitWrite(this.#dependencies, encoded, client);
       if ('code' in operation) return end(operation);
-      const mayBeRetriedAsCreate = command.kind === 'createWithParents' && writeId !== undefined;
-      const refusal = mayBeRetriedAsCreate ? this.#dependencies.levelGate.refusalOfParentsField() : undefined;
-      if (refusal !== undefined) return end(refusal);
       const completion = new WriteCompletion(this.#dependencies.replicatedLimits, client, encoded, operation);
       const request = { operation, hasWriteId: writeId !== undefined, deadlineMs: this.#deadline(context) };
       return admitted(

@@ -1,7 +1,7 @@
 import { joinOperations, type LoggedMemberList, type ServerId } from '@zkl/consensus';
 import type { RestoredData } from '@zkl/log-store';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
-import { encodeCommand, LEVEL_OF_MEMBERS, LEVEL_WITHOUT_POLICY } from '@zkl/wire';
+import { encodeCommand, LEVEL_OF_MEMBERS, LEVEL_OF_RULES } from '@zkl/wire';
 import { ServerError } from '../../base/server-error.js';
 import { initialListOf } from '../../replica/membership.js';
 import { newDataIncarnation } from '../../replica/identity/ids.js';
@@ -38,8 +38,7 @@ export function bootstrapRestoredData(
   const { history, parent, epoch } = begun;
   const name = { id: Buffer.from(history, 'hex'), parent: parent === undefined ? parent : Buffer.from(parent, 'hex') };
   const memberList = memberListOf(begun, options);
-  // From level 1 on, snapshots store the cluster UUID, and servers of release 0.1 are rejected.
-  const level = Math.max(state.rules.level, memberList === undefined ? LEVEL_WITHOUT_POLICY : LEVEL_OF_MEMBERS);
+  const level = Math.max(state.rules.level, memberList === undefined ? LEVEL_OF_RULES : LEVEL_OF_MEMBERS);
   const writes = [encodeCommand({ kind: 'raiseLevel', level, limits: state.rules.limits, history: name })];
   const sessions = keepsSessions ? [] : Array.from(state.sessions(), ({ id }) => id);
   for (let at = 0; at < sessions.length; at += SESSIONS_PER_WRITE) {

@@ -12,7 +12,6 @@ export const EMPTY_HANDSHAKE_HOOKS: HandshakeHooks = {
     levelMax: 0,
     levelPrepared: 0,
     levelPlan: 'wait',
-    zookeeperEnabled: false,
     valueBytesPossible: 0,
     members: [],
     membersZxid: undefined,

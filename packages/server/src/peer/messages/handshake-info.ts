@@ -21,8 +21,6 @@ export interface HandshakeInfo {
   /** The highest feature level that the sender's data directory is prepared for. */
   readonly levelPrepared: number;
   readonly levelPlan: LevelPlan;
-  /** True if the sender is configured for ZooKeeper's clients, which need feature level 4. */
-  readonly zookeeperEnabled: boolean;
   /** The largest znode value, in bytes, that the sender's configured limits can accommodate. */
   readonly valueBytesPossible: number;
   /** The server ids in the sender's member list, in ascending order. */

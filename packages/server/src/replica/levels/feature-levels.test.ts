@@ -1,10 +1,10 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { sample } from '@zkl/dev-tools/sample';
 import { LogStoreError } from '@zkl/log-store';
 import { ZnodeStateMachine } from '@zkl/state-machine';
 import { decodeCommand } from '@zkl/wire';
 import { afterEach, expect, it, vi } from 'vitest';
 import { silentLogger } from '../../base/logger.js';
+import { newClusterUuid } from '../identity/ids.js';
 import { FeatureLevels } from './feature-levels.js';
 import type { FeatureLevelsDependencies, PeerLevelInfo } from './level-dependencies.js';
 
@@ -12,71 +12,55 @@ const HOUR_MS = 3_600_000;
 
 afterEach(() => void vi.useRealTimers());
 
-it.each(
-  [
-    { bootstrapLevel: 4, level: 0, wanted: 2, zookeeperEnabled: false, atOnce: [3] },
-    { bootstrapLevel: 2, level: 0, wanted: 2, zookeeperEnabled: false, atOnce: [1, 2] },
-    { bootstrapLevel: 2, level: 0, wanted: 1, zookeeperEnabled: false, atOnce: [1] },
-    { bootstrapLevel: 0, level: 0, wanted: 2, zookeeperEnabled: false, atOnce: [] },
-    { bootstrapLevel: 4, level: 0, wanted: 1, zookeeperEnabled: true, atOnce: [4] },
-    { bootstrapLevel: 2, level: 1, wanted: 1, zookeeperEnabled: true, atOnce: [] },
-    { bootstrapLevel: 2, level: 3, wanted: 1, zookeeperEnabled: true, atOnce: [4] },
-    { levelMax: 5, bootstrapLevel: 5, level: 0, wanted: 2, zookeeperEnabled: true, atOnce: [5] },
-    { levelMax: 5, bootstrapLevel: 4, level: 0, wanted: 1, zookeeperEnabled: false, atOnce: [3] },
-    { levelMax: 5, bootstrapLevel: 4, level: 3, wanted: 1, zookeeperEnabled: false, atOnce: [] },
-    { levelMax: 5, bootstrapLevel: 0, level: 3, wanted: 1, zookeeperEnabled: true, atOnce: [4] },
-    { levelMax: 5, bootstrapLevel: 2, level: 0, wanted: 2, zookeeperEnabled: false, atOnce: [1, 2] },
-    { levelMax: 6, bootstrapLevel: 6, level: 0, wanted: 1, zookeeperEnabled: false, atOnce: [6] },
-    { levelMax: 6, bootstrapLevel: 5, level: 0, wanted: 1, zookeeperEnabled: false, atOnce: [5] },
-    { levelMax: 6, bootstrapLevel: 5, level: 5, wanted: 1, zookeeperEnabled: true, atOnce: [] },
-    { levelMax: 6, bootstrapLevel: 0, level: 5, wanted: 1, zookeeperEnabled: false, atOnce: [] },
-  ].slice(0, sample(3, Infinity)),
-)(
-  'needs one rollback window beyond level $bootstrapLevel, from $level, wanting $wanted, ZooKeeper $zookeeperEnabled',
-  async ({ levelMax = 4, bootstrapLevel, level, wanted, zookeeperEnabled, atOnce }) => {
-    vi.useFakeTimers();
-    const { rules, firstLimits } = new ZnodeStateMachine();
-    const state = { rules: { ...rules, level, historyId: new Uint8Array(16) }, firstLimits, recall: () => undefined };
-    const store = { format: 1, raiseFormat: async (format: number) => void (store.format = format) };
-    const raised: number[] = [];
-    const levels = new FeatureLevels({
-      membership: { selfId: 1, peers: [] },
-      levelMax,
-      levelWanted: () => wanted,
-      zookeeperEnabled,
-      delayMs: HOUR_MS,
-      options: firstLimits,
-      limitsToRaise: () => undefined,
-      state,
-      store,
-      isConnected: () => true,
-      hasRecovering: () => false,
-      sendPrepare: () => undefined,
-      sendPrepared: () => undefined,
-      readBarrier: (done) => done(undefined),
-      propose: (operation, done) => {
-        state.rules = { ...state.rules, level: (decodeCommand(operation)!.command as { level: number }).level };
-        raised.push(state.rules.level);
-        levels.onApplied();
-        done();
-      },
-      bootstrapLevel: async () => bootstrapLevel,
-      onFatal: () => undefined,
-      logger: silentLogger,
-    });
-    levels.onApplied();
-    expect(levels.staysBelow(3)).toBe(false);
-    levels.begin();
-    expect(levels.staysBelow(3)).toBe(false);
-    await vi.advanceTimersByTimeAsync(10_000);
-    expect(levels.staysBelow(3)).toBe(state.rules.level < 3);
-    expect(raised).toEqual(atOnce);
-    vi.advanceTimersByTime(HOUR_MS);
-    await vi.advanceTimersByTimeAsync(1_000);
-    expect(raised.at(-1)).toBe(levelMax >= 5 ? levelMax : zookeeperEnabled ? 4 : 3);
-    levels.end();
-  },
-);
+it.each([
+  { bootstrapLevel: 7, level: 0, atOnce: [7] },
+  { bootstrapLevel: 5, level: 0, atOnce: [5] },
+  { bootstrapLevel: 5, level: 5, atOnce: [] },
+  { bootstrapLevel: 4, level: 3, atOnce: [] },
+  { bootstrapLevel: 0, level: 1, atOnce: [] },
+])('needs one rollback window beyond level $bootstrapLevel, from $level', async ({ bootstrapLevel, level, atOnce }) => {
+  vi.useFakeTimers();
+  const { rules, firstLimits } = new ZnodeStateMachine();
+  const state = {
+    rules: { ...rules, level, historyId: newClusterUuid(bootstrapLevel) },
+    firstLimits,
+    recall: () => undefined,
+  };
+  const store = { format: 1, raiseFormat: async (format: number) => void (store.format = format) };
+  const raised: number[] = [];
+  const levels = new FeatureLevels({
+    membership: { selfId: 1, peers: [] },
+    levelMax: 7,
+    delayMs: HOUR_MS,
+    options: firstLimits,
+    limitsToRaise: () => undefined,
+    state,
+    store,
+    isConnected: () => true,
+    hasRecovering: () => false,
+    sendPrepare: () => undefined,
+    sendPrepared: () => undefined,
+    readBarrier: (done) => done(undefined),
+    propose: (operation, done) => {
+      state.rules = { ...state.rules, level: (decodeCommand(operation)!.command as { level: number }).level };
+      raised.push(state.rules.level);
+      levels.onApplied();
+      done();
+    },
+    onFatal: () => undefined,
+    logger: silentLogger,
+  });
+  levels.onApplied();
+  expect(levels.staysBelow(3)).toBe(false);
+  levels.begin();
+  await vi.advanceTimersByTimeAsync(10_000);
+  expect(levels.staysBelow(3)).toBe(state.rules.level < 3);
+  expect(raised).toEqual(atOnce);
+  vi.advanceTimersByTime(HOUR_MS);
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect(raised.at(-1)).toBe(7);
+  levels.end();
+});
 
 it.each([
   ['DISK_FAILED', 1],
@@ -102,11 +86,11 @@ it.each([
   ['a refusal', []],
 ])('after %s during its read barrier, the leader asks to prepare: %j', async (event, asked) => {
   const { rules, firstLimits } = new ZnodeStateMachine();
-  const state = { rules: { ...rules, historyId: new Uint8Array(16) }, firstLimits };
+  const state = { rules: { ...rules, historyId: newClusterUuid(3) }, firstLimits };
   const [readBarrier, sendPrepare] = [vi.fn<FeatureLevelsDependencies['readBarrier']>(), vi.fn()];
   const levels = new FeatureLevels({
     ...{ state, readBarrier, sendPrepare, store: {}, membership: { selfId: 1, peers: [2] } },
-    ...{ levelMax: 3, levelWanted: () => 1, bootstrapLevel: () => Promise.resolve(3) },
+    levelMax: 3,
     ...{ isConnected: () => true },
   } as unknown as FeatureLevelsDependencies);
   levels.onPeerInfo(2, { levelMax: 3, levelPrepared: 0 } as PeerLevelInfo, false);

@@ -6,8 +6,6 @@ import {
   KIND_MASK,
   KIND_SET_LIMITS,
   LEVEL_OF_CHECKPOINTS,
-  LEVEL_OF_MEMBERS,
-  LEVEL_OF_ZOOKEEPER,
   LEVEL_PLANS,
   LEVEL_RELEASES,
   tagOf,
@@ -16,8 +14,9 @@ import {
 } from '@zkl/wire';
 import { ServerError } from '../../base/server-error.js';
 import { VERSION } from '../../base/version.js';
+import { levelInUuid } from '../identity/ids.js';
 import type { FeatureLevelsDependencies, PeerLevelInfo } from './level-dependencies.js';
-import { nextLevel, nextStep, type LevelStep, type MemberLevel } from './next-step.js';
+import { nextStep, type LevelStep, type MemberLevel } from './next-step.js';
 
 /** How often the leader checks whether it can raise the feature level. */
 const CHECK_EVERY_MS = 250;
@@ -37,8 +36,6 @@ export class FeatureLevels {
   /** The highest feature level that all members support, and since when that has been known. */
   #supported = { level: 0, sinceMs: 0 };
   #leading = false;
-  /** Levels up to this one skip the rollback window. Undefined until the cluster has a UUID. */
-  #bootstrapLevel: number | undefined;
   #isOpen = false;
   #isBusy = false;
   /** The `setLimits` writes that this server has proposed, and that have no outcome yet. */
@@ -56,41 +53,30 @@ export class FeatureLevels {
     return Math.max((store.format ?? FIRST_FORMAT) - FIRST_FORMAT, state.rules.level);
   }
 
-  /**
-   * The feature level to reach. It includes any level that a member is already prepared for, since
-   * that cannot be undone.
-   */
+  /** The feature level to reach. */
   get goal(): number {
-    const { levelMax } = this.#dependencies;
-    return levelMax >= LEVEL_OF_CHECKPOINTS ? levelMax : this.#goalOfRelease3;
+    return this.#dependencies.levelMax;
   }
 
-  /** The goal while a member runs release 0.3, or may be rolled back to it. */
-  get #goalOfRelease3(): number {
-    const { levelMax, levelWanted, zookeeperEnabled, membership } = this.#dependencies;
-    // The option of any member counts, so that the level does not depend on which server leads.
-    const isEnabled = zookeeperEnabled || membership.peers.some((id) => this.#peerInfos.get(id)?.zookeeperEnabled);
-    const usual = levelMax >= LEVEL_OF_MEMBERS ? LEVEL_OF_MEMBERS : levelWanted();
-    return Math.min(levelMax, Math.max(isEnabled ? LEVEL_OF_ZOOKEEPER : usual, this.#preparedByAny));
+  /** Levels up to this one skip the rollback window. */
+  get #bootstrapLevel(): number {
+    const { historyId } = this.#dependencies.state.rules;
+    return (historyId && levelInUuid(historyId)) ?? 0;
   }
 
   get #preparedByAny(): number {
     return Math.max(...this.allMembers.map(({ prepared }) => prepared));
   }
 
+  /** The next feature level, if there is one. */
   get #target(): number | undefined {
-    const { state, levelWanted } = this.#dependencies;
-    const { level, plan } = state.rules;
-    const [supported, bootstrapLevel] = [this.#supported.level, this.#bootstrapLevel ?? 0];
-    const known = { level, plan, bootstrapLevel, wanted: levelWanted(), prepared: this.#preparedByAny };
-    const step = nextLevel({ ...known, supported: Math.min(supported, this.#goalOfRelease3) });
-    if (supported < LEVEL_OF_CHECKPOINTS) return step;
-    if (plan === 'now' || bootstrapLevel >= supported) return nextLevel({ ...known, supported });
-    // A step that needs no rollback window does not wait for that of a later release.
-    const isFirstStep = level < bootstrapLevel && bootstrapLevel >= LEVEL_OF_CHECKPOINTS;
-    if (isFirstStep) return nextLevel({ ...known, supported: bootstrapLevel });
-    const isFree = step !== undefined && (step <= bootstrapLevel || level >= LEVEL_OF_MEMBERS);
-    return isFree ? step : nextLevel({ ...known, supported });
+    const { level, plan } = this.#dependencies.state.rules;
+    if (this.#preparedByAny > level) return this.#preparedByAny;
+    const supported = this.#supported.level;
+    // A new cluster's first step does not wait for the rollback window of a later release.
+    const free = Math.min(this.#bootstrapLevel, supported);
+    if (plan !== 'now' && level === 0 && free > 0) return free;
+    return supported > level ? supported : undefined;
   }
 
   /** The feature levels of the peers, in ascending order of id. */
@@ -135,7 +121,7 @@ export class FeatureLevels {
     const members = this.allMembers;
     if (members.some(({ connected }) => !connected) || this.#preparedByAny >= level) return false;
     if (this.#dependencies.state.rules.plan === 'hold' || members.some(({ levelMax }) => levelMax < level)) return true;
-    return this.#bootstrapLevel !== undefined && (this.risesInMs ?? 0) > 0;
+    return (this.risesInMs ?? 0) > 0;
   }
 
   /**
@@ -299,22 +285,9 @@ export class FeatureLevels {
     const target = this.#leading && !this.#isBusy ? this.#target : undefined;
     if (target === undefined || target > levelMax) return;
     const hasUuid = historyId !== undefined;
-    if (hasUuid && this.#bootstrapLevel === undefined) return this.#findBootstrapLevel();
     const own = { levelMax, prepared: this.prepared };
     const step = nextStep({ target, plan, own, others: this.members, hasUuid, leftMs: this.#leftMs(target) });
     this.#take(step, target);
-  }
-
-  #findBootstrapLevel(): void {
-    this.#isBusy = true;
-    void this.#dependencies
-      .bootstrapLevel()
-      .catch(() => 0)
-      .then((level) => {
-        this.#bootstrapLevel = level;
-        this.#isBusy = false;
-        if (level !== undefined) this.#check();
-      });
   }
 
   #take(step: LevelStep, target: number): void {
@@ -405,9 +378,7 @@ export class FeatureLevels {
   }
 
   #leftMs(target: number): number {
-    // Levels 3 and 4 belong to one release, so the step between them rules out no rollback.
-    const isSameRelease = target === LEVEL_OF_ZOOKEEPER && this.prepared >= LEVEL_OF_MEMBERS;
-    if (isSameRelease || target <= (this.#bootstrapLevel ?? 0)) return 0;
+    if (target <= this.#bootstrapLevel) return 0;
     return Math.max(0, this.#supported.sinceMs + this.#dependencies.delayMs - performance.now());
   }
 }

@@ -12,7 +12,6 @@ export interface PeerLevelInfo {
   readonly levelMax: number;
   readonly levelPrepared: number;
   readonly levelPlan: LevelPlan;
-  readonly zookeeperEnabled: boolean;
   readonly valueBytesPossible: number;
   /**
    * The limits with which the peer applies the part of its log that was written at feature level 0.
@@ -24,10 +23,6 @@ export interface PeerLevelInfo {
 export interface FeatureLevelsDependencies {
   readonly membership: Pick<Membership, 'selfId' | 'peers'>;
   readonly levelMax: number;
-  /** The highest feature level that the configuration needs while a member runs release 0.2. */
-  readonly levelWanted: () => number;
-  /** Whether this server is configured for ZooKeeper's clients, which need feature level 4. */
-  readonly zookeeperEnabled: boolean;
   /**
    * The rollback window: how long all members must have supported the next feature level before it
    * is raised automatically.
@@ -60,11 +55,6 @@ export interface FeatureLevelsDependencies {
    */
   readonly readBarrier: (done: (refusal: unknown) => void) => void;
   readonly propose: (operation: Uint8Array, done: () => void) => void;
-  /**
-   * The highest feature level that the release which bootstrapped the cluster supports. Levels up
-   * to it need no rollback window. Undefined if it is not known yet.
-   */
-  readonly bootstrapLevel: () => Promise<number | undefined>;
   /** Stops the server. */
   readonly onFatal: (error: Error) => void;
   readonly logger: Logger;

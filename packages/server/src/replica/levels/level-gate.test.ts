@@ -21,25 +21,6 @@ function gateAt(level: number, ...others: MemberLevel[]): LevelGate {
   return new LevelGate({ level: () => level, members: () => [member(1), ...others] });
 }
 
-describe('the field parents with a write id', () => {
-  const current = { release: '0.3.0', levelMax: 4 };
-  const unseen = { connected: false, release: '', levelMax: 0 };
-  const uuidOf = (level: number): Uint8Array => Buffer.from(`0123456789level${String.fromCharCode(level)}`);
-
-  it.each([
-    ['an upgraded cluster at level 3', 3, new Uint8Array(16), current, true],
-    ['an upgraded cluster that can still be rolled back', 2, new Uint8Array(16), current, false],
-    ['a new cluster that lacks a member', 0, uuidOf(4), unseen, true],
-    ['a new cluster with a stopped member of release 0.2', 0, uuidOf(4), { connected: false }, false],
-    ['a complete cluster just before it gets its UUID', 0, undefined, current, true],
-    ['a cluster without a UUID that lacks a member', 0, undefined, unseen, false],
-  ])('in %s', (_, level, uuid, other, isAccepted) => {
-    const members = [member(1, current), member(2, other)];
-    const gate = new LevelGate({ level: () => level, members: () => members, uuid: () => uuid });
-    expect(gate.refusalOfParentsField()?.code).toBe(isAccepted ? undefined : 'UNIMPLEMENTED');
-  });
-});
-
 describe('a write above the level of the cluster', () => {
   it.each([
     [[member(2)], 'all servers support it, so "zkl level --now" raises the level.'],

@@ -9,7 +9,6 @@ import {
   levelOfKind,
 } from '@zkl/wire';
 import { rejected, type Failure } from '../../base/failure.js';
-import { levelInUuid } from '../identity/ids.js';
 import type { MemberLevel } from './next-step.js';
 
 /** What `LevelGate` needs from the rest of the server. */
@@ -18,8 +17,6 @@ export interface LevelGateDependencies {
   readonly level: () => number;
   /** The feature levels of all members, this server included. */
   readonly members: () => readonly MemberLevel[];
-  /** The cluster UUID, if the cluster has one yet. */
-  readonly uuid?: () => Uint8Array | undefined;
 }
 
 /** For each command that needs a feature level, the start of the error message that rejects it. */
@@ -61,26 +58,6 @@ export class LevelGate {
       needed === undefined
         ? 'This server does not support this kind of write, and did not apply it. Upgrade the servers to the release of the client.'
         : levelNeededMessage(members(), CHANGES.get(kind) ?? 'This can be written', needed);
-    return rejected('UNIMPLEMENTED', { message });
-  }
-
-  /**
-   * The error for `CreateRequest.parents` with a write id while a retry could reach a server of an
-   * earlier release. That server would drop the field, find the stored result of the transaction
-   * from `request/parents.ts`, and report the write as rejected although it was applied.
-   */
-  refusalOfParentsField(): Failure | undefined {
-    const needed = levelOfKind(KIND_CREATE_WITH_PARENTS)!;
-    if (this.#dependencies.level() >= needed) return undefined;
-    const [members, uuid] = [this.#dependencies.members(), this.#dependencies.uuid?.()];
-    // Only a cluster that this release bootstrapped cannot be rolled back. A member that has never
-    // connected to such a cluster is assumed to be new too.
-    const isNew = uuid !== undefined && (levelInUuid(uuid) ?? 0) >= needed;
-    const hasOld = members.some(
-      ({ connected, release, levelMax }) => (connected || release !== '') && levelMax < needed,
-    );
-    if (!hasOld && (isNew || (uuid === undefined && members.every(({ connected }) => connected)))) return undefined;
-    const message = levelNeededMessage(members, 'Create accepts parents together with a write id', needed);
     return rejected('UNIMPLEMENTED', { message });
   }
 }

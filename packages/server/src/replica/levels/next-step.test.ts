@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { nextLevel, nextStep, type LevelChoice, type LevelView, type MemberLevel } from './next-step.js';
+import { nextStep, type LevelView, type MemberLevel } from './next-step.js';
 
 const member = (id: number, changes: Partial<MemberLevel> = {}): MemberLevel => ({
   id,
@@ -73,22 +73,5 @@ describe('the way to the next level', () => {
       }),
       { numRuns: 5000 },
     );
-  });
-});
-
-describe('nextLevel', () => {
-  const upgraded: LevelChoice = { level: 1, plan: 'wait', wanted: 1, supported: 3, prepared: 1, bootstrapLevel: 2 };
-
-  it.each<[string, Partial<LevelChoice>, number | undefined]>([
-    ['goes from 1 to 3 in one step', {}, 3],
-    ['stays while a member runs release 0.2', { supported: 2 }, undefined],
-    ['takes the step of release 0.2 for a policy', { supported: 2, wanted: 2, bootstrapLevel: 0 }, 2],
-    ['does not delay that step by the rollback window of level 3', { wanted: 2 }, 2],
-    ['skips that step on request', { wanted: 2, plan: 'now' }, 3],
-    ['completes a step that has begun', { prepared: 2 }, 2],
-    ['completes the step to 3 although a member was rolled back', { prepared: 3, supported: 2 }, 3],
-    ['ends at the highest level', { level: 3, prepared: 3 }, undefined],
-  ])('%s', (_name, changes, level) => {
-    expect(nextLevel({ ...upgraded, ...changes })).toBe(level);
   });
 });

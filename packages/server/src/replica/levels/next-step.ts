@@ -1,5 +1,5 @@
 import type { ServerId } from '@zkl/consensus';
-import { LEVEL_OF_MEMBERS, type LevelPlan } from '@zkl/wire';
+import { type LevelPlan } from '@zkl/wire';
 
 /** What this server knows about a member's support for feature levels. */
 export interface MemberLevel {
@@ -16,7 +16,7 @@ export interface MemberLevel {
 
 /** The inputs from which a leader decides its next step towards a feature level. */
 export interface LevelView {
-  /** The feature level to reach next: see `nextLevel`. */
+  /** The feature level to reach next. */
   readonly target: number;
   readonly plan: LevelPlan;
   readonly own: Pick<MemberLevel, 'levelMax' | 'prepared'>;
@@ -25,41 +25,6 @@ export interface LevelView {
   readonly hasUuid: boolean;
   /** The remaining rollback window if the plan is `wait`. 0 once it has passed. */
   readonly leftMs: number;
-}
-
-/** The inputs from which a leader chooses the next feature level. */
-export interface LevelChoice {
-  readonly level: number;
-  readonly plan: LevelPlan;
-  /** The highest level that the configuration needs while a member runs release 0.2. */
-  readonly wanted: number;
-  /** The highest level that every member supports, but 3 instead of an unneeded 4. */
-  readonly supported: number;
-  /** The highest level that any member is prepared for. */
-  readonly prepared: number;
-  /** Levels up to this one need no rollback window. */
-  readonly bootstrapLevel: number;
-}
-
-/**
- * Chooses the next feature level, if there is one. Once all members support level 3, the cluster
- * moves to `supported` in one step, so that it needs only one rollback window or one
- * `zkl level --now`. Until then it takes the single steps that release 0.2 would take.
- */
-export function nextLevel({
-  level,
-  plan,
-  wanted,
-  supported,
-  prepared,
-  bootstrapLevel,
-}: LevelChoice): number | undefined {
-  if (prepared > level) return prepared >= LEVEL_OF_MEMBERS ? prepared : level + 1;
-  const step = level < wanted ? level + 1 : undefined;
-  if (supported < LEVEL_OF_MEMBERS || supported <= level) return step;
-  // A step that needs no rollback window does not wait for that of a higher level.
-  const isStepSooner = plan !== 'now' && step !== undefined && step <= bootstrapLevel && bootstrapLevel < supported;
-  return isStepSooner ? step : supported;
 }
 
 export type LevelStep =
