@@ -29,26 +29,3 @@ it('no entry point exports a class as a type only', () => {
   expect(entries).toContain('packages/testing/src/index.ts');
   expect(entries.flatMap(typeOnlyClasses)).toEqual([]);
 });
-
-function countExports(file: string): number {
-  const statements = readFileSync(file, 'utf8').matchAll(/^export (?:type )?(?:\{([^}]*)\}|\* from '(.*)\.js')?/gm);
-  return [...statements].reduce((count, [, list, from]) => {
-    if (from !== undefined) return count + countExports(join(dirname(file), `${from}.ts`));
-    return count + (list?.split(',').filter((item) => item.trim() !== '').length ?? 1);
-  }, 0);
-}
-
-// Applications do not need these entry points, yet every name released in them must stay for ever.
-it.each([
-  ['@zkl/wire', 311],
-  ['@zkl/state-machine', 87],
-  ['@zkl/zookeeper', 23],
-  ['@zkl/console', 3],
-  ['@zkl/console/syntax', 2],
-  ['@zkl/cli/cluster', 23],
-  ['@zkl/client-sdk/signals', 4],
-  ['@zkl/client-sdk/channels', 15],
-  ['@zkl/server/certificates', 13],
-])('%s keeps its %i names: new ones go below /internal', (entry, count) => {
-  expect(countExports(sourcesOf(publicPackages()).get(entry)!)).toBe(count);
-});

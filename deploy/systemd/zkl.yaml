@@ -13,8 +13,7 @@ initialClusterState: unanimous
 host: '*'
 # Health checks and metrics, without authentication. For a remote Prometheus, use "*:7070".
 adminAddress: 127.0.0.1:7070
-# dataFolder is an alias of dataDir that also works after a rollback to release 0.2.
-dataFolder: /var/lib/zkl/data
+dataDir: /var/lib/zkl/data
 
 peerSecretFile: /etc/zkl/peer.secret
 tls:

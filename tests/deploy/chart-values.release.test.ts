@@ -50,7 +50,6 @@ describe.skipIf(!hasHelm())("the chart's optional values (needs helm)", () => {
     [restoring({ setAside: '../a' }), 'setAside'],
     [restoring({ file: 'zkl/a.zklb' }), 'without a directory'],
     [restoring({ from: 'survivor', file: '..' }), 'name old data'],
-    [restoring({}, { image: 'zkl:0.9.1' }), 'release 0.11 or later'],
     [{ pod: { labels: { 'app.kubernetes.io/name': 'a' } } }, 'selects its pods'],
     [{ zookeeperWithoutTls: true, policy: { enforce: false } }, 'all rights'],
     [{ zookeeperWithoutTls: true, env: { ZKL_TLS_CLIENT_CERTIFICATES: 'required' } }, 'without a certificate'],

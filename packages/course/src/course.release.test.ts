@@ -1,12 +1,8 @@
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { demonstrationOf, MISTAKES } from '../../lab/src/words/mistakes.js';
 import { runSeed } from '../../simulator/src/core-entry.js';
-import { ROOT } from '../../../tools/lab/bundle.js';
 import { referenceOf } from './answers.js';
 import { GraderBundle } from './check.js';
-import { CUTS } from './cuts.js';
 import { EXERCISES } from './exercises.js';
 import { WITNESSES } from './graders/checker.js';
 import { gradeLink } from './graders/link.js';
@@ -17,36 +13,6 @@ async function failureOf(solution: Solution, from: string, to: string, options =
   const edited = { ...solution, path: 'mine.ts', code: solution.code.replace(from, to) };
   return (await GraderBundle.of([edited])).failureOf(edited, options);
 }
-
-describe('a copy of a whole source file, as releases up to 0.9 gave it to students', () => {
-  const copyFor = (number: number): Solution => {
-    const exercise = EXERCISES[number - 1]!;
-    return { exercise, path: exercise.file, code: readFileSync(join(ROOT, CUTS[exercise.file][0].path), 'utf8') };
-  };
-
-  it.each([1, 2, 3])('passes exercise %i with the real code', async (number) => {
-    expect(await failureOf(copyFor(number), '', '', { seeds: 10 })).toBeUndefined();
-  });
-
-  it.each([2, 3])('of exercise %i can be combined with the later exercises', async (number) => {
-    const bundle = await GraderBundle.of([copyFor(number), ...EXERCISES.slice(3).map(referenceOf)]);
-    expect(bundle.failureOf(copyFor(number), { seeds: 10 })).toBeUndefined();
-  });
-
-  it.each([
-    [1, 'world.members.isQuorum(holders, block)', 'holders.length >= 1', /Yours: reports nothing/],
-    [1, 'isQuorum(holders, block)', 'isQuorum(holders.slice(1), block)', /Right: reports nothing/],
-    [2, 'reachedByQuorum(this.#durableOf)', 'voters.map(this.#durableOf).sort(compareZxid)[0]', /two of five/],
-    [2, 'return this.#ctx.durable;', 'return this.#ctx.last;', /Right: commits nothing new/],
-    [2, 'learner?.counts === true ? learner', 'learner?.synced ? learner', /a recovering member does not/],
-    [2, 'learner?.counts === true ? learner', 'learner?.recovering === false ? learner', /not synced/],
-    [2, 'learner?.counts === true ? learner', 'learner.counts ? learner', /mine.ts:\d+: +return learner.counts/],
-    [3, 'leader !== self && !this.#agrees(leader)', 'false', /the candidate must/],
-    [3, 'a.epoch - b.epoch || ', '', /the later epoch/],
-  ])('fails exercise %i if it replaces "%s" with "%s"', async (number, right, wrong, objection) => {
-    expect(await failureOf(copyFor(number), right, wrong)).toMatch(objection);
-  });
-});
 
 it('a right checker that misnames its violation gets a message on the name, not on majorities', async () => {
   const failure = await failureOf(referenceOf(EXERCISES[0]!), 'new Violation(name', "new Violation('too-early'");

@@ -1,4 +1,3 @@
-import { CUTS } from './cuts.js';
 import type { Exercise } from './exercises.js';
 
 /** A student's code for one exercise. */
@@ -12,15 +11,9 @@ export interface Solution {
 /** A fault in a student's file that keeps it from running. The message names the file. */
 export class BadSolution extends Error {}
 
-/** Up to release 0.9, exercises 2 and 3 gave the student a copy of a whole source file. */
-export function isWholeCopy({ code }: Solution): boolean {
-  return /from ['"]\.\/core-context\.js['"]/.test(code);
-}
-
 /** The file whose place the solution takes in a bundle, from the repository's root. */
 export function placeOf(solution: Solution): string {
-  const { file } = solution.exercise;
-  return isWholeCopy(solution) ? CUTS[file][0].path : `packages/course/src/starters/${file}`;
+  return `packages/course/src/starters/${solution.exercise.file}`;
 }
 
 /** Names the student's file and, if it is known, quotes the line, which counts from 1. */

@@ -4,11 +4,11 @@
  */
 import type { BuildFailure, OnLoadResult, Plugin } from 'esbuild';
 import { readFileSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { basename, join } from 'node:path';
 import { noAssertions, ROOT } from '../../../tools/lab/bundle.js';
 import { plant } from '../../../tools/planted/plant.mjs';
 import { applyCut, CUTS } from './cuts.js';
-import { BadSolution, isWholeCopy, placeOf, pointAt, type Solution } from './solution.js';
+import { BadSolution, placeOf, pointAt, type Solution } from './solution.js';
 import { inspectCode, limitLoops } from './student-code.js';
 
 /** A simulation has limited loops and the switches of the planted bugs. A server has neither. */
@@ -44,15 +44,13 @@ export async function buildWith<T>(
 }
 
 function replacedFiles(solutions: readonly Solution[], target: Target): Map<string, OnLoadResult> {
-  const sources = new Map<string, { contents: string; resolveDir?: string }>();
+  const sources = new Map<string, { contents: string }>();
   for (const solution of solutions) {
     sources.set(placeOf(solution), {
       contents: target === 'simulation' ? limitLoops(solution.code) : solution.code,
-      // Files from earlier releases may import the neighbours of the source that they replaced.
-      resolveDir: join(ROOT, dirname(CUTS[solution.exercise.file][0].path)),
     });
   }
-  for (const { exercise } of solutions.filter((each) => !isWholeCopy(each))) {
+  for (const { exercise } of solutions) {
     const adapter = JSON.stringify(join(ROOT, 'packages/course/src/adapters', exercise.file));
     for (const [index, cut] of CUTS[exercise.file].entries()) {
       const name = `exercise${exercise.number}Cut${index}`;

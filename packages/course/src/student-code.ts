@@ -2,7 +2,7 @@
 import type { ESTree } from 'rolldown/utils';
 import { parseSync, Visitor } from 'rolldown/utils';
 import { starterOf } from './exercises.js';
-import { BadSolution, isWholeCopy, pointAt, type Solution } from './solution.js';
+import { BadSolution, pointAt, type Solution } from './solution.js';
 
 /** The longest loop that a grader needs goes over the bytes of a log file of 8 KiB. */
 const ITERATIONS_MAX = 100_000;
@@ -61,7 +61,6 @@ export function inspectCode(solution: Solution): void {
     ArrowFunctionExpression: rejectAsync,
   }).visit(program);
 
-  if (isWholeCopy(solution)) return;
   const exported = exportsOf(code);
   const missing = exportsOf(starterOf(exercise)).find((name) => !exported.includes(name));
   if (missing !== undefined) fail(`Your file must export ${missing}, because zkl calls it.`);

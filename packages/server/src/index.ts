@@ -9,7 +9,6 @@ export {
   type LogFormat,
   type Logger,
   type LogLevel,
-  type ProcessLogger,
 } from './base/logger.js';
 export type { ServerOptionsInput } from './options/define-options.js';
 export { describeOptions, type OptionDescription } from './options/describe-options.js';

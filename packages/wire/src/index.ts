@@ -29,7 +29,7 @@ export {
   type CallStart,
 } from './call-frames.js';
 export { FrameCutter } from './frame-cutter.js';
-export { encodeCommand, isValidWriteId, writeCommand, type CommandTags } from './command-codec.js';
+export { encodeCommand, isValidWriteId, type CommandTags } from './command-codec.js';
 export { decodeCommand, type DecodedCommand } from './command-decoder.js';
 export {
   createsParents,
@@ -81,19 +81,11 @@ export {
   type CreateWithParentsCommand,
   type PutCommand,
   type DeleteCommand,
-  type DeleteRecursiveCommand,
   type NodeRef,
-  type PathOperation,
   type Quota,
-  type ReapCommand,
   type RegisterGuessCommand,
   type RegisterWriteCommand,
-  type SessionAttachCommand,
-  type SessionCloseCommand,
-  type SessionOpenCommand,
   type SessionCheckpoint,
-  type SessionsCheckpointCommand,
-  type SessionsExpireCommand,
   type SetAclCommand,
   type SetCommand,
   type SetQuotaCommand,
@@ -104,14 +96,12 @@ export {
 } from './commands.js';
 export {
   OPERATOR_EQUAL,
-  OPERATOR_GREATER,
   OPERATOR_LESS,
   OPERATOR_NOT_EQUAL,
   TARGET_CVERSION,
   TARGET_CZXID,
   TARGET_EXISTS,
   TARGET_MZXID,
-  TARGET_VALUE,
   TARGET_VERSION,
 } from './compare-layout.js';
 export { CompareReader } from './compare-reader.js';
@@ -128,7 +118,6 @@ export {
 export {
   ACL_BYTES_MAX,
   ACL_ENTRIES_MAX,
-  AUTH_IDS_MAX,
   CALLER_BYTES_MAX,
   CLIENT_ID_CHARS_MAX,
   GUARDED_OPERATIONS_MAX,
@@ -198,11 +187,8 @@ export {
   QUERY_REGISTER,
   SCOPE_CHILDREN,
   SCOPE_NODE,
-  SCOPE_SUBTREE,
-  TYPE_CREATED,
   TYPE_DELETED,
   TYPE_SET,
-  TYPES_ALL,
   WITH_DATA,
   WITH_PREVIOUS_DATA,
   WITH_SNAPSHOT,
@@ -214,11 +200,8 @@ export type {
   ChangeType,
   ChildAnswer,
   ChildrenQuery,
-  MultiQuery,
   PathQuery,
   Query,
-  ReadGuarantee,
-  RegisterQuery,
   SingleQuery,
   StreamOperation,
   WatchOptions,
@@ -228,56 +211,23 @@ export { nameHash, nameHashStep, PathScanner, type Name } from './path-scanner.j
 export { isValidPath } from './paths.js';
 export { checkKeyPair, pemBlocks, pemText, readCertificates, readPrivateKey } from './pem.js';
 export { LOCK_ENTRY_PREFIX } from './replies.js';
-export type {
-  ChildrenReply,
-  CountReply,
-  DoneReply,
-  ExistsReply,
-  MultiReply,
-  NodeReply,
-  QuotaReply,
-  RefusedReply,
-  RegisterReply,
-  Reply,
-  SingleReply,
-  TurnReply,
-  WatchingReply,
-} from './replies.js';
-export {
-  appendEncodedResult,
-  appendReply,
-  decodeReplies,
-  decodeReply,
-  encodeAnswer,
-  encodeMultiReply,
-} from './reply-codec.js';
+export type { ChildrenReply, RefusedReply, Reply, SingleReply, TurnReply } from './replies.js';
+export { appendEncodedResult, appendReply, decodeReplies, encodeAnswer, encodeMultiReply } from './reply-codec.js';
 export { decodeResult, encodeResult, writeResult } from './result-codec.js';
 export { ResultEncoder } from './result-encoder.js';
 export { packSetResult, SET_RESULT_BYTES, SET_RESULT_WORDS, zxidOfSetResult } from './set-result.js';
 export type {
   CreatedResult,
-  DeletedRecursiveResult,
   DeletedResult,
   ErrorResult,
-  ExistedResult,
-  GotResult,
   GuessedResult,
-  OkResult,
   OperationResult,
-  QuotaSetResult,
-  ReapedResult,
   RegisterWrittenResult,
   Result,
-  RulesSetResult,
-  SessionAttachedResult,
-  SessionClosedResult,
-  SessionOpenedResult,
-  SessionsExpiredResult,
   SetResult,
   TransactionResult,
 } from './results.js';
 export {
-  isRuleKind,
   KIND_NAME_HISTORY,
   KIND_PLAN_LEVEL,
   KIND_RAISE_LEVEL,
@@ -286,11 +236,7 @@ export {
   type HistoryName,
   LEVEL_PLANS,
   type LevelPlan,
-  type NameHistoryCommand,
-  type PlanLevelCommand,
-  type RaiseLevelCommand,
   type RuleCommand,
-  type SetLimitsCommand,
 } from './rule-commands.js';
 export { compareZxids, ZXID_ZERO, type SessionId, type Stat, type Zxid } from './stat.js';
 export { countCodePoints, readUtf8, utf8Length, writeUtf8 } from './utf8.js';

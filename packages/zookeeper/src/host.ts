@@ -22,8 +22,7 @@ export interface Host<Socket extends ClientSocket = ClientSocket> {
   readonly runtime: Runtime;
   readonly logger: HostLogger;
   readonly changes: Pick<ChangeHistory, 'first' | 'end' | 'read'>;
-  /** Default: events are sent at once. */
-  readonly delivery?: Delivery;
+  readonly delivery: Delivery;
   readonly appliedZxid: Zxid;
   /** False once the server has had no quorum for `timing.leaderGraceMs`. Closes all connections. */
   readonly isServing: boolean;

@@ -1,19 +1,8 @@
-export type {
-  AttachedSession,
-  ClientSocket,
-  ConnectRequest,
-  Host,
-  HostLogger,
-  HostStatus,
-  Link,
-  LinkEvents,
-  LinkQuery,
-  PartialFrame,
-} from './host.js';
-export { GLOBAL_RUNTIME, type Runtime } from './runtime.js';
-export { FrontEnd, SIGNATURES } from './front-end.js';
+export type { ConnectRequest, Host, HostStatus, Link, LinkEvents, LinkQuery } from './host.js';
+export { GLOBAL_RUNTIME } from './runtime.js';
+export { FrontEnd } from './front-end.js';
 export { DEFAULT_FRONT_END_LIMITS, type FrontEndLimits } from './limits.js';
 export type { FrontEndStats } from './stats.js';
 export { socketAuthIds } from './socket-auth-ids.js';
-export { ImportError, type ImportErrorCode } from './import/import-error.js';
-export { readZooKeeperData, type ReadOptions, type ZooKeeperData } from './import/read-zookeeper-data.js';
+export { ImportError } from './import/import-error.js';
+export { readZooKeeperData } from './import/read-zookeeper-data.js';

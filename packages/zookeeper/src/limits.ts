@@ -47,8 +47,6 @@ export interface FrontEndLimits {
   readonly responseBytesMax: number;
   /** The number of paths that a connection may watch. The server's memory budget limits all. */
   readonly watchesMax: number;
-  /** The total length of the paths that a connection watches may be half of this. */
-  readonly watchBytesMax: number;
   /**
    * The size limit of a request that restores watches. Some clients send all their watches in one
    * request after a reconnect, and would reconnect forever if it were refused.
@@ -82,7 +80,6 @@ export const DEFAULT_FRONT_END_LIMITS: FrontEndLimits = {
   readAheadBytesMax: 65_536,
   responseBytesMax: 16 * MIB,
   watchesMax: 1_000_000,
-  watchBytesMax: 256 * MIB,
   setWatchesBytesMax: 16 * MIB,
   authIdsMax: 16,
   tickMs: 50,

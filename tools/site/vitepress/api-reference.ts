@@ -11,7 +11,7 @@ const WORK = 'tools/site/vitepress/dist';
 const INTERNAL = /\/(?:internal|signals|channels|certificates|consensus|log-store|protocol)(?:\/|$)/;
 /** Released exports of the other entry points that applications do not need. */
 const OMITTED = new Set([
-  ...['createProcessLogger', 'ProcessLogger', 'formatAddress', 'parseAddress', 'parseMembers'],
+  ...['createProcessLogger', 'formatAddress', 'parseAddress', 'parseMembers'],
   ...['isFollowFolder', 'isAfter', 'parseUntil', 'loadBackup', 'LoadedBackup', 'replayChanges', 'ChangeVisitor'],
   ...['findPathProblem', 'missingClientsNotes', 'compareDigests', 'servingNotes', 'securityNotes'],
 ]);

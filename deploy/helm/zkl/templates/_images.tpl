@@ -37,8 +37,3 @@ A mirror without rclone would otherwise stop the uploads, long after the upgrade
 {{- $own := include "zkl.releaseOf" (print ":" .Chart.AppVersion) -}}
 {{- if and $tag $own (semverCompare (print "<" $own) $tag) }}{{ $tag }}{{ end -}}
 {{- end }}
-
-{{/* Whether the image lacks the commands `serve-backups` and `set-aside`, which came with 0.11. */}}
-{{- define "zkl.lacksRestoreCommands" -}}
-{{- with include "zkl.olderRelease" . }}{{ if semverCompare "<0.11.0" . }}true{{ end }}{{ end -}}
-{{- end }}

@@ -79,9 +79,6 @@
 {{- end }}
 {{- $previous = toString $word }}
 {{- end }}
-{{- if and .from .setAside (include "zkl.lacksRestoreCommands" $) }}
-{{- fail "restore.setAside needs an image of release 0.11 or later." }}
-{{- end }}
 {{- if and .from $startsAlone (not .setAside) }}
 {{- fail "With initialMembers: 1, set restore.setAside. The restored pod serves at once, so other pods with old data would be a second cluster." }}
 {{- end }}

@@ -7,8 +7,6 @@ export type {
   CancelCall,
   Channel,
   ChannelStream,
-  ChannelTarget,
-  OpenChannel,
   StreamEnd,
   StreamListener,
   UnaryMethod,
@@ -16,4 +14,4 @@ export type {
 } from '../transport/channel/channel.js';
 export { createClientOver } from '../client/create-client-over.js';
 export type { ClientBounds } from '../base/options/client-bounds.js';
-export { Relay, unauthorizedError, type ConnectErrorJson, type RelayListener } from './relay.js';
+export { Relay, unauthorizedError, type ConnectErrorJson } from './relay.js';

@@ -1,6 +1,6 @@
-import { mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { describeOptions } from './describe-options.js';
 import { optionVariable } from './environment.js';
@@ -22,11 +22,6 @@ function load(environment: Values, inFile: object = {}, flags: Values = {}): Loa
   return loadOptions({ flags: new Map(Object.entries(flags)), environment: withFile, file: undefined });
 }
 
-function storeData(path: string): void {
-  mkdirSync(path);
-  writeFileSync(join(path, 'meta'), '');
-}
-
 it('every flag has the variable of the same name, and only paths lose their quotes', () => {
   for (const option of describeOptions()) {
     const name = `ZKL_${option.flag.slice(2).replaceAll('-', '_').toUpperCase()}`;
@@ -39,34 +34,6 @@ it('every flag has the variable of the same name, and only paths lose their quot
 it.each(['"/a', '"/a" # the volume', `"'/a'"`])('refuses the path %s, unless a flag overrides it', (text) => {
   expect(() => load({ ZKL_DATA_FOLDER: text })).toThrow('starts with a quote');
   expect(load({ ZKL_DATA_FOLDER: text }, {}, { dataDir: 'a' }).options.dataFolder).toBe('a');
-});
-
-it.each<[string, Values, object]>([
-  ['zkl-data', { ZKL_DATA_DIR: 'new' }, {}],
-  ['old', { ZKL_DATA_DIR: 'new' }, { dataDir: 'old' }],
-  ['old', { ZKL_DATA_DIR: 'new' }, { dataFolder: 'old' }],
-  ['old', { ZKL_DATA_DIR: 'new', ZKL_DATA_FOLDER: 'old' }, { dataDir: 'other' }],
-  ["'new'", { ZKL_DATA_FOLDER: "'new'" }, {}],
-  ["''", { ZKL_DATA_FOLDER: "''" }, { dataDir: 'new' }],
-])('does not abandon the data that release 0.4 keeps in %s with %j and %j', (former, environment, inFile) => {
-  const chosen = (flags?: Values): string => load(environment, inFile, flags).options.dataFolder;
-  const refusal = `use ${JSON.stringify(resolve(former))}, which has data`;
-  expect(chosen()).toBe('new');
-  storeData(former);
-  expect(chosen).toThrow(refusal);
-  expect(chosen({ dataDir: former })).toBe(former);
-  renameSync(former, 'new');
-  expect(chosen()).toBe('new');
-  storeData(former);
-  expect(chosen).toThrow(refusal);
-});
-
-it('accepts another path to the same directory, and an unused volume', () => {
-  storeData('zkl-data');
-  symlinkSync(resolve('zkl-data'), 'link', 'junction');
-  expect(load({ ZKL_DATA_DIR: 'link' }).options.dataFolder).toBe('link');
-  mkdirSync('volume/lost+found', { recursive: true });
-  expect(load({ ZKL_DATA_DIR: 'new', ZKL_DATA_FOLDER: 'volume' }).options.dataFolder).toBe('new');
 });
 
 it('ZKL_POLICY_FILE sets a policy, but replaces none', () => {

@@ -2,7 +2,6 @@ import { checkAliases, resolvedKey } from './aliases.js';
 import type { ServerOptionsInput } from './define-options.js';
 import { describeOptions, variableOf } from './describe-options.js';
 import { optionVariable, pathVariable, POLICY_VARIABLE, unknownVariables, type Environment } from './environment.js';
-import { checkFormerDataDirectory } from './former-data-directory.js';
 import { OptionError } from './option-error.js';
 import { fromText } from './option-text.js';
 import { readOptionsFile } from './options-file.js';
@@ -68,14 +67,6 @@ export function loadOptions(sources: OptionSources): LoadedOptions {
   if (!flagged.has(POLICY_KEY)) addPolicyVariable(given, environment);
   const options = resolveOptions(nest(given), originsOf(given));
   const origins = new Map([...given].map(([key, { origin }]) => [resolvedKey(key), origin]));
-  if (!flagged.has('dataFolder')) {
-    const inFile = fromFile.get('dataDir') ?? fromFile.get('dataFolder');
-    checkFormerDataDirectory(
-      { path: options.dataFolder, origin: origins.get('dataFolder') },
-      environment,
-      inFile?.value,
-    );
-  }
   return {
     options,
     origins,
@@ -84,7 +75,7 @@ export function loadOptions(sources: OptionSources): LoadedOptions {
   };
 }
 
-/** Release 0.4 ignores the variable, so it must not replace the policy that a server has used. */
+/** The variable must not replace the policy that a server has used. */
 function addPolicyVariable(given: Map<string, Given>, environment: Environment): void {
   const value = pathVariable(POLICY_KEY, POLICY_VARIABLE, environment);
   if (value === undefined) return;

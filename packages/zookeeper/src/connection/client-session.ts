@@ -41,7 +41,6 @@ export class ClientSession implements ClientContext {
   readonly auth: AuthIds;
   readonly watches: WatchIndex;
   readonly watchedPaths = new Map<string, number>();
-  watchedBytes = 0;
   isClosed = false;
   readonly queue: RequestQueue;
   readonly heartbeats: Heartbeats;

@@ -1,4 +1,3 @@
-import { deliveryOf } from '../delivery.js';
 import type { AttachedSession, ClientSocket, Link, LinkEvents, PartialFrame } from '../host.js';
 import { JuteError } from '../jute.js';
 import { ClientSession, type SessionConnection } from './client-session.js';
@@ -263,7 +262,7 @@ export class Connection implements SessionConnection {
     if (session === undefined || output.isEmpty || output.isBlocked) return;
     // The clock is read again, because the process may have been suspended since `#run` began.
     if (!session.allowsOutput(this.#nowMs())) return;
-    const delivery = deliveryOf(host);
+    const { delivery } = host;
     const hasTurn = !output.hasEvents || this.#hasTurn || delivery.maySend;
     const mayOvertake = !hasTurn && (this.#isFlushDue || (output.hasOnlyOwnEvents && overtakes.tryTake()));
     if (!hasTurn && !mayOvertake) return delivery.wait(this.#onTurn);

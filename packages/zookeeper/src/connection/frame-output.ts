@@ -1,5 +1,4 @@
 import { ZXID_ZERO, type Zxid } from '@zkl/wire';
-import { deliveryOf } from '../delivery.js';
 import type { ClientSocket, Delivery } from '../host.js';
 import { JuteWriter } from '../jute.js';
 import { ERROR } from '../protocol.js';
@@ -52,7 +51,7 @@ export class FrameOutput {
 
   constructor(socket: ClientSocket, { host, limits }: SharedState, admit: AdmitEvent) {
     this.#socket = socket;
-    this.#delivery = deliveryOf(host);
+    this.#delivery = host.delivery;
     this.#copiedEventsMax = limits.copiedEventsMax;
     this.#admit = admit;
   }

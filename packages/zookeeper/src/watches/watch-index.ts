@@ -17,8 +17,6 @@ const INDEX_SIZE_MAX = 8_000_000;
 export interface Watcher {
   /** Its kinds of watches, by path. Only the index changes this. */
   readonly watchedPaths: Map<string, number>;
-  /** The total length of those paths. */
-  watchedBytes: number;
   readonly link: Pick<Link, 'takeWatch' | 'releaseWatch'>;
   /** A connection can close in the middle of a request that sets watches. */
   readonly isClosed: boolean;
@@ -26,7 +24,7 @@ export interface Watcher {
   onEvents(events: PendingEvents): void;
 }
 
-type WatchLimits = Pick<FrontEndLimits, 'watchesMax' | 'watchBytesMax'>;
+type WatchLimits = Pick<FrontEndLimits, 'watchesMax'>;
 
 /**
  * The heap that a watch takes, with a margin. 50,000 paths of 20 characters took 113 bytes per
@@ -87,9 +85,7 @@ export class WatchIndex {
     const before = watcher.watchedPaths.get(path) ?? 0;
     if (before === 0) {
       if (this.size >= INDEX_SIZE_MAX) return false;
-      if (2 * (watcher.watchedBytes + path.length) > this.#limits.watchBytesMax) return false;
       if (watcher.watchedPaths.size >= this.#limits.watchesMax || !watcher.link.takeWatch(bytesOf(path))) return false;
-      watcher.watchedBytes += path.length;
       this.size += 1;
     }
     let all = this.#byPath.get(path);
@@ -115,7 +111,6 @@ export class WatchIndex {
     if (all instanceof PathWatchers) all.count(before & kinds, -1);
     if ((before & ~kinds) !== 0) return void watcher.watchedPaths.set(path, before & ~kinds);
     watcher.watchedPaths.delete(path);
-    watcher.watchedBytes -= path.length;
     watcher.link.releaseWatch(bytesOf(path));
     this.size -= 1;
     if (all instanceof PathWatchers && all.size > 1) all.delete(watcher);

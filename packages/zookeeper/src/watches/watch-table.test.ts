@@ -206,15 +206,6 @@ describe('the table', () => {
     expect(host.frontEnd.stats.watches).toBe(3);
   });
 
-  it.each([
-    ['/1', '/234567'],
-    ['/234567', '/1'],
-  ])('accepts no set of watches that it could not restore in another order: %s, %s', async (first, second) => {
-    const { client } = await start({ watchBytesMax: 16 });
-    await client.call(r.addWatch(first));
-    expect((await client.send(r.addWatch(second))).error).toBe(ERROR.systemError);
-  });
-
   it("charges each watch to the server's memory budget until it is gone", async () => {
     const host = new MemoryHost();
     const { client, socket, link } = await host.connect();

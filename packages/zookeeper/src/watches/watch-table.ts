@@ -1,5 +1,4 @@
 import { ChangeView } from '@zkl/state-machine';
-import { deliveryOf } from '../delivery.js';
 import type { Host } from '../host.js';
 import type { FrontEndLimits } from '../limits.js';
 import { EVENT } from '../protocol.js';
@@ -86,7 +85,7 @@ export class WatchTable {
         this.#notify(EVENT.childrenChanged, parentOf(path), WATCH.child);
       }
     }
-    if (this.#next !== undefined) deliveryOf(this.#host).onEncoded(this.#next.log.bytes - bytesBefore);
+    if (this.#next !== undefined) this.#host.delivery.onEncoded(this.#next.log.bytes - bytesBefore);
   }
 
   /** Adds an event of the current change to the next batch, if a watch matches it. */
@@ -101,7 +100,7 @@ export class WatchTable {
     if (!isMatched) return;
     const { log } = this.#next!;
     log.add(type, path, isOfParent ? this.#view.parentAcl : this.#view.acl);
-    deliveryOf(this.#host).onMatched?.(this.#view.counter, log.bytesAt(log.length - 1), this.#lastingWatches);
+    this.#host.delivery.onMatched?.(this.#view.counter, log.bytesAt(log.length - 1), this.#lastingWatches);
   }
 
   #match(path: string, kinds: number): boolean {

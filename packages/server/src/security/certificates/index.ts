@@ -2,7 +2,7 @@
  * Creates and inspects X.509 certificates, so that setting up TLS needs neither `openssl` nor an
  * existing PKI. Used by `zkl cert` and by `tls.mode: auto`.
  */
-export { altNameOf, type AltName } from './alt-names.js';
+export { altNameOf } from './alt-names.js';
 export { CertificateError } from './certificate-error.js';
 export {
   authorityFilesIn,
@@ -11,7 +11,6 @@ export {
   writeAuthority,
   writeCertificate,
   type CertificateFiles,
-  type CertificateOptions,
   type WriteOptions,
 } from './certificate-files.js';
-export { describeCertificates, type CertificateDescription } from './describe-certificates.js';
+export { describeCertificates } from './describe-certificates.js';

@@ -132,7 +132,6 @@ function drawLimits(random: Random, { seed, bounds }: { seed: number; bounds: Wo
     readAheadBytesMax: turns.pick([0, 100, DEFAULT_FRONT_END_LIMITS.readAheadBytesMax]),
     responseBytesMax: draw('responseBytesMax', 0.1, 80),
     watchesMax: draw('watchesMax', 0.1, 2, 4),
-    watchBytesMax: DEFAULT_FRONT_END_LIMITS.watchBytesMax,
     setWatchesBytesMax: draw('setWatchesBytesMax', 0.1, 2 ** 21),
     authIdsMax: draw('authIdsMax', 0.5, 1),
     tickMs: draw('tickMs', 0.4, 20, 200),
