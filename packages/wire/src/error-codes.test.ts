@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { errorCodeIn, ERROR_CODES, ERROR_CODES_EDITION, ERROR_CODE_NAMES } from './error-codes.js';
+import { ERROR_CODES, ERROR_CODE_NAMES } from './error-codes.js';
 
 const numbers = {
   NO_NODE: -101,
@@ -49,19 +49,4 @@ it('says of what the state machine refuses for want of room that it can be tried
     expect(ERROR_CODES[name]).toMatchObject({ retryable: true, outcome: 'rejected' });
   }
   expect(ERROR_CODES.CLIENT_FORGOTTEN).toMatchObject({ retryable: false, outcome: 'unknown' });
-});
-
-it('tells a client that knows an older edition the nearest code that it has', () => {
-  expect([0, 1, 2].map((edition) => errorCodeIn(edition, 'MEMORY_FULL'))).toEqual([
-    'QUOTA_EXCEEDED',
-    'MEMORY_FULL',
-    'MEMORY_FULL',
-  ]);
-  expect([0, 1, 2].map((edition) => errorCodeIn(edition, 'OTHER_HISTORY'))).toEqual([
-    'NOT_SYNCED',
-    'NOT_SYNCED',
-    'OTHER_HISTORY',
-  ]);
-  expect(errorCodeIn(0, 'NO_NODE')).toBe('NO_NODE');
-  expect(ERROR_CODES_EDITION).toBe(2);
 });

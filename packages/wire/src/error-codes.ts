@@ -172,24 +172,10 @@ export type ErrorCode = keyof typeof ERROR_CODES;
 
 /**
  * The version of the set of error codes. A client cannot decode a stream reply that contains a code
- * unknown to it, so the client announces its edition and the server sends only codes of that
- * edition. Each edition includes all codes of the earlier ones.
+ * unknown to it, so the client announces its edition. A new code needs a new edition, and a
+ * substitute for clients of this one.
  */
 export const ERROR_CODES_EDITION = 2;
-
-/**
- * Codes added after edition 0: the edition that added each, and its substitute for older clients.
- */
-const ADDED: Readonly<Partial<Record<ErrorCode, { readonly edition: number; readonly before: ErrorCode }>>> = {
-  MEMORY_FULL: { edition: 1, before: 'QUOTA_EXCEEDED' },
-  OTHER_HISTORY: { edition: 2, before: 'NOT_SYNCED' },
-};
-
-/** Returns `code`, or its closest substitute if the client's `edition` does not include it. */
-export function errorCodeIn(edition: number, code: ErrorCode): ErrorCode {
-  const added = ADDED[code];
-  return added === undefined || edition >= added.edition ? code : added.before;
-}
 
 /** All code names, in the order of the table. */
 export const ERROR_CODE_NAMES = /* @__PURE__ */ Object.keys(ERROR_CODES) as readonly ErrorCode[];

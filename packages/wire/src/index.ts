@@ -110,7 +110,6 @@ export {
   ERROR_CODES,
   ERROR_CODES_EDITION,
   ERROR_CODE_NAMES,
-  errorCodeIn,
   type ErrorCode,
   type ErrorCodeEntry,
   type ErrorOutcome,

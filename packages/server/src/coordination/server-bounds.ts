@@ -25,10 +25,8 @@ export interface ServerBounds {
    * How long a write that joins a contended lock's queue waits to be batched with another write.
    */
   readonly joinWaitMs?: number;
-  /** False makes lock waiters use watches, as they do with servers before release 0.4. */
+  /** False makes lock waiters use watches, as they do in a browser. */
   readonly supportsAwaitTurn?: boolean;
-  /** How long a stream of an older SDK is rejected after it presents a zxid that is lost. */
-  readonly rollbackDelayMs?: number;
   /** The largest state that stays readable while a snapshot from the leader is loaded. */
   readonly keptStateBytesMax?: number | undefined;
   /** The znodes that one block may change, unless it has only one write. */

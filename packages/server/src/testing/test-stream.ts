@@ -39,10 +39,8 @@ export class TestStream implements StreamPort {
       attachment: 1,
       lastSeen: ZXID_ZERO,
       layout: STREAM_LAYOUT,
-      codes: 99,
       history: new Uint8Array(0),
       endsWithConnection: false,
-      handlesRollback: true,
       ...fields,
     });
     return this;

@@ -65,7 +65,6 @@ export function drawWorldBounds(seed: number): WorldBounds {
         undefined,
       ]),
       supportsAwaitTurn: new Random(seed, 2_303).chance(0.7),
-      rollbackDelayMs: new Random(seed, 2_302).pick([2_000, 3_000]),
       keptStateBytesMax: new Random(seed, 2_311).pick([0, 0, 0, 4_000, undefined]),
       node: { windowBytes: new Random(seed, 2_331).pick([2_000, 1 << 25, 1 << 25]) },
       peers: {

@@ -11,7 +11,6 @@ import { lastCalls, startActors } from './actors/start-actors.js';
 import { chooseFinalScenario } from './choose-final-scenario.js';
 import type { ClientProgram } from './client-program.js';
 import type { ScenarioContext } from './final-scenario.js';
-import { USUAL_BOUNDS } from './bounds.js';
 import { plantInLeader } from './planted-leader.js';
 import { plantInBlock } from './planted-state.js';
 import type { WorldChecker, WorldCheckerFactory, WorldView } from './checker.js';
@@ -306,13 +305,10 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
       settings: this.settings,
       random: new Random(this.settings.seed, 29),
       committed: this.committed,
-      makeClient: (slot = 0, makeHooks = undefined, { firstServer, ...own } = {}) => {
-        // The SDK of release 0.2 presents no zxid in a unary heartbeat, so it must use streams.
-        // Hooks shorten its messages, which flow control with small limits would miscount.
-        const older = { ...context.settings, unaryShare: 0, bounds: USUAL_BOUNDS };
-        const settings = { ...(makeHooks === undefined ? context.settings : older), ...own };
+      makeClient: (slot = 0, { firstServer, ...own } = {}) => {
+        const settings = { ...context.settings, ...own };
         const seeds = (): readonly number[] => (firstServer === undefined ? context.seeds() : [firstServer]);
-        return new WorldClient(slot, 0, { ...context, settings, makeHooks, seeds });
+        return new WorldClient(slot, 0, { ...context, settings, makeHooks: undefined, seeds });
       },
       runFor: (ms) => this.runFor(Math.ceil(ms * UNITS_PER_MS)),
       runUntil: (isDone, otherwise) => this.until(isDone, otherwise),

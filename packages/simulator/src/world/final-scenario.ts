@@ -3,7 +3,6 @@ import type { Random } from '@zkl/testing/virtual-time';
 import { LEVEL_MAX } from '@zkl/wire';
 import type { CommittedLog } from '../shared/committed-log.js';
 import type { Events } from '../shared/run-events.js';
-import type { ChannelHooks } from './channel-hooks.js';
 import type { WorldClient } from './client.js';
 import type { WorldNetwork } from './network.js';
 import type { WorldServer } from './server.js';
@@ -19,7 +18,7 @@ export interface ScenarioContext {
   readonly settings: WorldSettings;
   readonly random: Random;
   readonly committed: CommittedLog;
-  makeClient(slot?: number, makeHooks?: () => ChannelHooks, own?: OwnSettings): WorldClient;
+  makeClient(slot?: number, own?: OwnSettings): WorldClient;
   runFor(ms: number): Events;
   runUntil(isDone: () => boolean, otherwise: string): Events;
   count(what: string): void;

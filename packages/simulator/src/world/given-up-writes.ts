@@ -131,7 +131,7 @@ function* startWriter(
   slot: number,
   follower: number | undefined,
 ): Generator<Promise<void> | undefined, Writer> {
-  const program = scenario.makeClient(slot, undefined, {
+  const program = scenario.makeClient(slot, {
     unaryShare: 0.3,
     attemptTimeoutMs: scenario.random.between(100, 600),
     leaderAfterCalls: follower === undefined ? 0 : 100,

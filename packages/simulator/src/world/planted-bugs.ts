@@ -312,7 +312,7 @@ export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
     clients: 1,
     safetyMs: 500,
     faultEvery: 0,
-    rollback: { isCold: false, isOlderSdk: false, downMs: 0, idleMs: 0 },
+    rollback: { isCold: false, downMs: 0, idleMs: 0 },
     logRetainedBytes: 1 << 20,
   }),
   bug('cut-off-server-keeps-watches', 5, ['watch-is-current'], {

@@ -2,10 +2,8 @@ import type { Mirror } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import type { Events } from '../shared/run-events.js';
 import { run, UNCHECKED, type ScenarioContext } from './final-scenario.js';
-import { WithoutFields } from './planted-identity.js';
 import type { RollbackSettings } from './settings.js';
 
-const OLDER_SDK = { handlesRollback: false, rolledBack: false, 'zkl.v1.SessionRef.lastSeenZxid': 0n };
 const PATH = '/rollback';
 const LOCK = '/rollback-lock';
 /** Long enough for the session to survive the scenario, unless a server rejects it. */
@@ -20,10 +18,10 @@ const NOTICE_MS = 8_000;
  *
  * No rollback may be reported to a client that has not seen a lost write.
  */
-export function* rollBack(scenario: ScenarioContext, { isCold, isOlderSdk, downMs, idleMs }: RollbackSettings): Events {
+export function* rollBack(scenario: ScenarioContext, { isCold, downMs, idleMs }: RollbackSettings): Events {
   const { servers } = scenario;
   for (const server of servers) server.operatorError = UNCHECKED;
-  const holder = scenario.makeClient(0, isOlderSdk ? () => new WithoutFields(OLDER_SDK) : undefined);
+  const holder = scenario.makeClient(0);
   const session = yield* run(scenario, holder, () => holder.client.session({ timeoutMs: SESSION_MS }));
   yield* run(scenario, holder, () => holder.client.create(PATH, 'kept').catch(() => holder.client.get(PATH)));
   const mirror = yield* run(scenario, holder, () => holder.client.mirror(PATH));
@@ -47,15 +45,12 @@ export function* rollBack(scenario: ScenarioContext, { isCold, isOlderSdk, downM
   yield* run(scenario, rival, () => new Lock(rivalSession, LOCK).acquire());
   scenario.count('rolled back');
 
-  // The older SDK cannot forget its zxid, so it is rejected until the cluster has passed that.
-  const mustRecover = !(isOlderSdk && isCold);
-  const isNoticed = (): boolean => holder.isSessionOver(session) && (!mustRecover || textOf(mirror) === 'kept');
+  const isNoticed = (): boolean => holder.isSessionOver(session) && textOf(mirror) === 'kept';
   for (let waitedMs = 0; waitedMs < NOTICE_MS && !isNoticed(); waitedMs += 100) yield* scenario.runFor(100);
   if (!isNoticed()) {
     const what = holder.isSessionOver(session) ? 'mirrors a lost value' : `holds ${LOCK}, and so does ${rival.name}`;
     return scenario.violate('rollback-is-noticed', `${holder.name} ${what}`);
   }
-  if (!mustRecover) return;
   const next = yield* run(scenario, holder, () => holder.client.session({ timeoutMs: SESSION_MS }));
   yield* run(scenario, holder, () => next.set(PATH, 'later'));
   yield* scenario.runUntil(() => textOf(mirror) === 'later', 'a mirror misses a write after a rollback');

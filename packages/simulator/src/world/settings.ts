@@ -82,8 +82,6 @@ const OPERATOR_ERRORS: readonly OperatorError[] = [
 export interface RollbackSettings {
   /** The servers are stopped for the copy, so that the next epoch is used twice. */
   readonly isCold: boolean;
-  /** The lock's holder imitates the SDK of release 0.2. */
-  readonly isOlderSdk: boolean;
   readonly downMs: number;
   /** How long the cluster is idle before a second client asks for the lock. */
   readonly idleMs: number;
@@ -332,7 +330,6 @@ function drawRollback(seed: number): RollbackSettings | undefined {
   if (!random.chance(0.5)) return undefined;
   return {
     isCold: random.chance(0.3),
-    isOlderSdk: random.chance(0.5),
     downMs: random.pick([0, 300, 3_000]),
     idleMs: random.pick([0, 0, 2_000]),
   };

@@ -1,6 +1,6 @@
 import { compareZxid, type Zxid } from '@zkl/consensus';
 import type { ChangeTail, OrderingBarriers, ReadSteps } from '@zkl/state-machine';
-import { encodeCommand, ERROR_CODES_EDITION, type Acl, type AuthId, type Result, type SingleReply } from '@zkl/wire';
+import { encodeCommand, type Acl, type AuthId, type Result, type SingleReply } from '@zkl/wire';
 import type { ConnectRequest, Link, LinkEvents, LinkQuery } from '@zkl/zookeeper';
 import { rejected, type Failure } from '../../base/failure.js';
 import type { Holding } from '../../coordination/owners/holding.js';
@@ -34,7 +34,7 @@ export interface LinkDependencies extends Pick<Link, 'protects'>, Pick<SessionSt
 
 const CONNECT_MS = 5_000;
 const CHILDREN_PAGE = 10_000;
-const HELLO = { layout: STREAM_LAYOUT, codes: ERROR_CODES_EDITION, endsWithConnection: false, handlesRollback: false };
+const HELLO = { layout: STREAM_LAYOUT, endsWithConnection: false };
 const AHEAD = rejected('NOT_SYNCED', {
   message: 'The client has seen a zxid that this cluster has not reached: check its servers, and restart it.',
 });

@@ -97,20 +97,6 @@ it('requests one write in an idle epoch, and another only if that fails', () => 
   expect(warn).toHaveBeenCalledOnce();
 });
 
-it('always rejects a stream that handles rollbacks, and any other for three seconds', () => {
-  vi.useFakeTimers();
-  const { detector, apply } = server();
-  for (const zxid of [at(1, 7), at(2, 1)]) apply(zxid);
-  const failures = () =>
-    [true, false].map((handlesRollback) =>
-      detector.streamFailure({ lastSeen: at(1, 9), history: UUID, handlesRollback }),
-    );
-  const failure = { code: 'NOT_SYNCED', rolledBack: true };
-  expect(failures()).toMatchObject([failure, failure]);
-  vi.advanceTimersByTime(3_000);
-  expect(failures()).toMatchObject([failure, undefined]);
-});
-
 it('requests a write only for a zxid of an earlier epoch, also one that came before the election', () => {
   const { detector, apply, serve, writes } = server();
   apply(at(1, 7));
@@ -128,24 +114,10 @@ it.each([
   ['of this cluster', at(1, 8), UUID, true],
   ['of another cluster', at(1, 8), new Uint8Array(16), undefined],
   ['that is ahead', at(2, 2), undefined, false],
-])('without sessions, delays no stream: a lost zxid %s', (_, lastSeen, history, rolledBack) => {
-  const { state, detector, apply } = server();
-  state.sessionCount = 0;
-  apply(at(2, 1));
-  expect(detector.streamFailure({ lastSeen, history, handlesRollback: true })?.rolledBack).toBe(rolledBack);
-});
-
-it('delays the streams of several lost zxids at the same time', () => {
-  vi.useFakeTimers();
+])('a stream without a session presents a lost zxid %s', (_, lastSeen, history, rolledBack) => {
   const { detector, apply } = server();
   apply(at(2, 1));
-  const codes = () =>
-    [8, 9].map(
-      (counter) => detector.streamFailure({ lastSeen: at(1, counter), history: UUID, handlesRollback: false })?.code,
-    );
-  expect(codes()).toEqual(['NOT_SYNCED', 'NOT_SYNCED']);
-  vi.advanceTimersByTime(3_000);
-  expect(codes()).toEqual([undefined, undefined]);
+  expect(detector.streamFailure({ lastSeen, history })?.rolledBack).toBe(rolledBack);
 });
 
 it('logs a lost zxid although another client has waited for one of the current epoch', () => {

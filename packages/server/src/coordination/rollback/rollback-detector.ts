@@ -17,15 +17,13 @@ import { EpochGaps } from './epoch-gaps.js';
 
 /** The server components that `RollbackDetector` needs. */
 export interface RollbackDetectorDependencies {
-  readonly state: Pick<ZnodeStateMachine, 'appliedZxid' | 'sessionCount'>;
+  readonly state: Pick<ZnodeStateMachine, 'appliedZxid'>;
   readonly view: Pick<ClusterView, 'ready' | 'epoch' | 'otherThan' | 'onChange'>;
   readonly whenApplied: (zxid: Zxid, done: () => void) => () => void;
   readonly readBarrier: (done: (refusal: RefusalReason | undefined) => void) => void;
   /** Has the leader commit a write that changes nothing. */
   readonly writeNothing: (done: (isApplied: boolean) => void) => void;
   readonly logger: Pick<Logger, 'warn'>;
-  /** Overrides `STREAM_DELAY_MS`. */
-  readonly streamDelayMs?: number | undefined;
 }
 
 /** A zxid that a client has seen, and the cluster UUID that the client expects, if any. */
@@ -35,17 +33,11 @@ export interface SeenZxid {
 }
 
 const LOG_EVERY_MS = 60_000;
-/** More than twice the longest delay between an SDK's attempts to reconnect. */
-const STREAM_DELAY_MS = 3_000;
-/** Limit on the lost zxids whose first presentation is remembered. Then all are forgotten. */
-const DELAYED_MAX = 16_384;
 
 /** Checks the zxids that clients present against the log. */
 export class RollbackDetector {
   readonly #dependencies: RollbackDetectorDependencies;
   readonly #gaps = new EpochGaps();
-  /** When each lost zxid was first presented on a stream without a session. */
-  readonly #delayedSinceMs = new Map<string, number>();
   /** The highest zxid that was presented before it was applied, and may belong to a past epoch. */
   #awaited: Zxid = ZXID_ZERO;
   #writtenInEpoch = 0;
@@ -149,27 +141,11 @@ export class RollbackDetector {
   /**
    * The failure for a stream without a session whose client has seen a lost zxid, or undefined if
    * the stream may open.
-   *
-   * The SDKs of releases 0.1 and 0.2 ignore `rolledBack`, so their streams must open eventually.
-   * But they keep one zxid for all their streams, and the first reply would replace the lost one.
-   * A delay lets their sessions present it first.
    */
-  streamFailure(seen: SeenZxid & { readonly handlesRollback: boolean }): Failure | undefined {
+  streamFailure(seen: SeenZxid): Failure | undefined {
     const { state } = this.#dependencies;
-    const mustReject =
-      (seen.handlesRollback && this.#isOfThisCluster(seen)) ||
-      compareZxid(seen.lastSeen, state.appliedZxid) > 0 ||
-      (state.sessionCount > 0 && this.#isDelayed(seen.lastSeen));
+    const mustReject = this.#isOfThisCluster(seen) || compareZxid(seen.lastSeen, state.appliedZxid) > 0;
     return mustReject ? this.#failure('NOT_SYNCED', seen, 'If this error persists, restart the client.') : undefined;
-  }
-
-  #isDelayed(zxid: Zxid): boolean {
-    const key = formatZxid(zxid);
-    const nowMs = performance.now();
-    const sinceMs = this.#delayedSinceMs.get(key) ?? nowMs;
-    if (this.#delayedSinceMs.size >= DELAYED_MAX) this.#delayedSinceMs.clear();
-    this.#delayedSinceMs.set(key, sinceMs);
-    return nowMs - sinceMs < (this.#dependencies.streamDelayMs ?? STREAM_DELAY_MS);
   }
 
   #isOfThisCluster({ history }: SeenZxid): boolean {

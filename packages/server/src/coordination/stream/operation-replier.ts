@@ -9,7 +9,6 @@ import {
   CLASS_READ,
   CLASS_SYNC,
   CLASS_WATCH,
-  errorCodeIn,
   OperationReader,
   type ErrorCode,
   type Reply,
@@ -42,8 +41,6 @@ const operationReader = new OperationReader();
 
 /** Produces the reply to the oldest operation of a stream. Reads and watch requests run here. */
 export class OperationReplier {
-  /** The version of the error code list that the client understands, from its hello. */
-  errorCodesVersion = 0;
   /** The error code of the most recent reply, for metrics. Undefined if it was a success. */
   repliedCode: ErrorCode | undefined;
   /** True while a local read waits for this server's first data. */
@@ -113,11 +110,10 @@ export class OperationReplier {
     return true;
   }
 
-  /** Replies to a failed write. An older client gets the closest error code that it understands. */
+  /** Replies to a failed write. */
   #refuse(write: StreamWrite): void {
     const { state, view } = this.#dependencies;
-    const code = errorCodeIn(this.errorCodesVersion, write.failure!);
-    this.#reply(refusedReply(code, state.appliedZxid, view.leaderId, undefined, write));
+    this.#reply(refusedReply(write.failure!, state.appliedZxid, view.leaderId, undefined, write));
   }
 
   /**

@@ -36,10 +36,8 @@ it('a session does not end with the connection of somebody who does not know its
     attachment: 1,
     lastSeen: ZXID_ZERO,
     layout: 1,
-    codes: 0,
     history: new Uint8Array(0),
     endsWithConnection: true,
-    handlesRollback: false,
   });
   expect(attachment.endsWithConnection).toBe(false);
   verdicts[0]!({ kind: 'refused', failure: rejected('AUTH_FAILED') });

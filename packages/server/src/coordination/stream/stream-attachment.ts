@@ -28,14 +28,10 @@ export interface StreamHello {
   readonly attachment: number;
   readonly lastSeen: Zxid;
   readonly layout: number;
-  /** The version of the error code list that the client understands. */
-  readonly codes: number;
   /** The cluster UUID that the client expects. Empty if it does not know one yet. */
   readonly history: Uint8Array;
   /** True if the session should expire as soon as the client's side of the connection closes. */
   readonly endsWithConnection: boolean;
-  /** True if the client acts on `Failure.rolledBack`. */
-  readonly handlesRollback: boolean;
   readonly clientName?: string;
 }
 

@@ -56,12 +56,10 @@ describe('a stream is refused', () => {
     await expectAfter(1, 'register');
   });
 
-  it('if its client has seen a lost write, while that could matter to a session', async () => {
+  it('if its session has seen a lost write', async () => {
     server.epoch++;
     server.create('/a');
     await expectAfter(0, 'goodbye SESSION_EXPIRED', client.hello(session, { lastSeen: NEXT }));
-    await expectAfter(3_000, 'goodbye NOT_SYNCED', new TestStream(server).hello(undefined, { lastSeen: NEXT }));
-    await expectAfter(0, 'welcome', new TestStream(server).hello(undefined, { lastSeen: NEXT }));
   });
 
   it('if its first heartbeat is unconfirmed, but only once there is no leader', async () => {

@@ -203,7 +203,7 @@ export type StatusResponse = Message<"zkl.v1.StatusResponse"> & {
   security?: SecurityStatus | undefined;
 
   /**
-   * The server's wall clock, in milliseconds since the Unix epoch. 0 before release 0.7.
+   * The server's wall clock, in milliseconds since the Unix epoch.
    *
    * @generated from field: double now_ms = 27;
    */
@@ -700,7 +700,7 @@ export type LevelMember = Message<"zkl.v1.LevelMember"> & {
   connected: boolean;
 
   /**
-   * The member's zkl version. Empty if it has not reported one; release 0.1 never does.
+   * The member's zkl version. Empty if it has not reported one.
    *
    * @generated from field: string version = 3;
    */
@@ -1072,7 +1072,7 @@ export const ClusterService: GenService<{
     output: typeof RemoveMembersResponseSchema;
   },
   /**
-   * Transfers leadership to another voter. Needs a quorum, and release 0.3 on all members.
+   * Transfers leadership to another voter. Needs a quorum.
    *
    * @generated from rpc zkl.v1.ClusterService.TransferLeadership
    */

@@ -51,7 +51,7 @@ export type OverviewResponse = Message<"zkl.v1.OverviewResponse"> & {
   memberList?: ListMembersResponse | undefined;
 
   /**
-   * One for each member that responded in time. Releases before 0.3 never respond.
+   * One for each member that responded in time.
    *
    * @generated from field: repeated zkl.v1.MemberReport reports = 3;
    */
@@ -196,8 +196,6 @@ export type MemberReport = Message<"zkl.v1.MemberReport"> & {
   level?: Level | undefined;
 
   /**
-   * Absent before release 0.11.
-   *
    * @generated from field: zkl.v1.Diagnostics diagnostics = 7;
    */
   diagnostics?: Diagnostics | undefined;
@@ -293,8 +291,6 @@ export type Diagnostics = Message<"zkl.v1.Diagnostics"> & {
   inodes: number;
 
   /**
-   * Absent up to release 0.11, which also lacks the inodes and refused_credentials.
-   *
    * @generated from field: zkl.v1.LoopStalls loop_stalls = 12;
    */
   loopStalls?: LoopStalls | undefined;
@@ -305,7 +301,7 @@ export type Diagnostics = Message<"zkl.v1.Diagnostics"> & {
   refusedCredentials?: RefusedCredentials | undefined;
 
   /**
-   * Present while watch events have been at least 1 s late for 10 s. Absent up to release 0.12.
+   * Present while watch events have been at least 1 s late for 10 s.
    *
    * @generated from field: zkl.v1.WatchLag watch_lag = 14;
    */
@@ -681,7 +677,7 @@ export type SessionInfo = Message<"zkl.v1.SessionInfo"> & {
 
   /**
    * True for a lease of LockService, which sends no heartbeats between its renewals. False if the
-   * server that granted it has restarted, does not respond, or runs release 0.11 or earlier.
+   * server that granted it has restarted, or does not respond.
    *
    * @generated from field: bool is_lease = 8;
    */
@@ -1290,7 +1286,7 @@ export type CheckDataResponse = Message<"zkl.v1.CheckDataResponse"> & {
   isPartial: boolean;
 
   /**
-   * Absent if nobody has waited for 10 s, and up to release 0.11. Leader elections, scheduled jobs
+   * Absent if nobody has waited for 10 s. Leader elections, scheduled jobs
    * and the consumers of queues do not count.
    *
    * @generated from field: zkl.v1.LockWait longest_wait = 11;
@@ -1552,7 +1548,7 @@ export type ListAttributesResponse = Message<"zkl.v1.ListAttributesResponse"> & 
   nextCursor: string;
 
   /**
-   * The cluster's feature level, which decides what a copy can carry. 0 from release 0.3.
+   * The cluster's feature level, which decides what a copy can carry.
    *
    * @generated from field: uint32 feature_level = 4;
    */
@@ -1719,7 +1715,7 @@ export type ListChangesResponse = Message<"zkl.v1.ListChangesResponse"> & {
   epochEndZxids: bigint[];
 
   /**
-   * Whether the server reports PastChange.author, which those up to release 0.12 do not.
+   * Always true. Clients of release 0.13 ignore PastChange.author without it.
    *
    * @generated from field: bool reports_authors = 9;
    */
@@ -1943,7 +1939,7 @@ export const ClientsState = {
   NO_RESPONSE: 3,
 
   /**
-   * The server runs release 0.3 or earlier.
+   * No server sends it.
    *
    * @generated from enum value: CLIENTS_STATE_EARLIER_RELEASE = 4;
    */
@@ -2066,7 +2062,7 @@ export const InspectService: GenService<{
   /**
    * Returns the scheduled jobs with problems, the possible deadlocks and the full quotas. The
    * server scans its state in the background, and reuses the result so that scans take at most 5 %
-   * of its time. Since release 0.11.
+   * of its time.
    *
    * @generated from rpc zkl.v1.InspectService.CheckData
    */

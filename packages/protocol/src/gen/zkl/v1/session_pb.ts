@@ -279,9 +279,7 @@ export type AttachHello = Message<"zkl.v1.AttachHello"> & {
   layout: number;
 
   /**
-   * The edition of the error codes that the client knows: 0 is the original set, 1 adds
-   * MEMORY_FULL, and 2 adds OTHER_HISTORY. The server replaces a newer code with the closest one in
-   * this edition.
+   * The edition of the error codes that the client knows: 2.
    *
    * @generated from field: uint32 codes = 5;
    */
@@ -304,8 +302,7 @@ export type AttachHello = Message<"zkl.v1.AttachHello"> & {
   endsWithConnection: boolean;
 
   /**
-   * The client acts on ErrorDetail.rolled_back. If the cluster has lost last_seen_zxid, the server
-   * then always rejects the stream. Otherwise it accepts a stream without a session after 3 s.
+   * The client acts on ErrorDetail.rolled_back. Set it: only servers of release 0.13 read it.
    *
    * @generated from field: bool handles_rollback = 8;
    */
@@ -495,9 +492,7 @@ export type AttachWelcome = Message<"zkl.v1.AttachWelcome"> & {
   valueBytesMax: number;
 
   /**
-   * The maximum size of one write or one whole transaction, in bytes of the compact encoding. If 0,
-   * the server does not report it, and a message of operations may be up to 4/3 of value_bytes_max
-   * plus 65,536 bytes.
+   * The maximum size of one write or one whole transaction, in bytes of the compact encoding.
    *
    * @generated from field: uint32 write_bytes_max = 5;
    */
@@ -530,8 +525,7 @@ export type AttachWelcome = Message<"zkl.v1.AttachWelcome"> & {
   supportsAwaitTurn: boolean;
 
   /**
-   * The server's monotonic clock in milliseconds, as a reference for WatchBatch.clock_ms. Servers
-   * before release 0.7 send 0.
+   * The server's monotonic clock in milliseconds, as a reference for WatchBatch.clock_ms.
    *
    * @generated from field: double clock_ms = 9;
    */

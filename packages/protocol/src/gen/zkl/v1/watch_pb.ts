@@ -87,8 +87,7 @@ export type WatchRequest = Message<"zkl.v1.WatchRequest"> & {
   history: Uint8Array;
 
   /**
-   * Makes every snapshot empty, so that it only reports a gap. Servers of release 0.2 and earlier
-   * ignore this.
+   * Makes every snapshot empty, so that it only reports a gap.
    *
    * @generated from field: bool report_gaps = 11;
    */

@@ -77,9 +77,7 @@ export type CreateRequest = Message<"zkl.v1.CreateRequest"> & {
 
   /**
    * Also creates the missing ancestors, as persistent znodes with null data, in the same atomic
-   * write. Fails with NO_NODE if one is missing that the caller may not write. Servers before
-   * release 0.3 ignore this field, or reject it in JSON. A cluster that is being upgraded responds
-   * with UNIMPLEMENTED to `parents` with a write id, until it has feature level 3.
+   * write. Fails with NO_NODE if one is missing that the caller may not write.
    *
    * @generated from field: bool parents = 9;
    */
@@ -1473,7 +1471,7 @@ export const ZnodeService: GenService<{
   },
   /**
    * Sets the data of a znode, or creates it as a persistent znode with its missing parents, in one
-   * atomic write: see CreateRequest.parents. Servers before release 0.3 respond with UNIMPLEMENTED.
+   * atomic write: see CreateRequest.parents.
    *
    * @generated from rpc zkl.v1.ZnodeService.Put
    */
