@@ -133,13 +133,12 @@ describe.skipIf(promtool(['--version']).status !== 0)('promtool, where it is ins
     expect(promtool(['check', 'rules', file]).said).toContain(`SUCCESS: ${queries.length} rules found`);
   });
 
-  it("promtool accepts a server's metrics, except two deprecated names that have successors", () => {
+  it("promtool accepts a server's metrics", () => {
     for (const kind of ['applied', 'committed']) {
       const valueOf = (name: string): number => Number(new RegExp(`^${name}\\{.*\\} (.*)`, 'm').exec(output)?.[1]);
       expect(valueOf(`zkl_${kind}_position`)).toBeGreaterThan(0);
-      expect(valueOf(`zkl_${kind}_counter`)).toBe(valueOf(`zkl_${kind}_position`));
     }
     const remarks = promtool(['check', 'metrics'], output).said.split('\n');
-    expect(remarks.filter((line) => !/^$|^zkl_(?:applied|committed)_counter metric name/.test(line))).toEqual([]);
+    expect(remarks.filter((line) => line !== '')).toEqual([]);
   });
 });

@@ -44,8 +44,6 @@ describe('the spans of a server', () => {
       expect(span.spanContext().traceState?.get('shop')).toBe('1');
       expect(span.attributes).toEqual({
         'rpc.system.name': way.startsWith('gRPC') ? 'grpc' : 'connectrpc',
-        'rpc.system': way.startsWith('gRPC') ? 'grpc' : 'connect_rpc',
-        'rpc.service': 'zkl.v1.ZnodeService',
         'rpc.method': 'Set',
         'zkl.cluster.id': 'zkl',
         'zkl.server.id': 1,

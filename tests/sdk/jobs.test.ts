@@ -81,9 +81,9 @@ describe('a live value', () => {
     });
     live.onChange((value, previous) => changes.push([previous, value]));
     expect([live.value, live.isCurrent]).toEqual([1, true]);
-    await live.set(2);
+    await live.update(() => 2);
     expect(live.value).toBe(2);
-    expect((await failure(live.set('x' as never))).code).toBe('INVALID_VALUE');
+    expect((await failure(live.update(() => 'x' as never))).code).toBe('INVALID_VALUE');
     for (const data of ['"text"', '{']) await client.set('/live/a/b', data);
     await until(() => errors.length === 2);
     expect([live.value, live.error]).toEqual([2, errors[1]]);

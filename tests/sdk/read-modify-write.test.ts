@@ -72,20 +72,8 @@ describe('a schema that converts one field and lacks another', () => {
     const { value, stat } = await node.get();
     await node.set({ ...value, n: value.n + 1 }, { mzxid: stat.mzxid });
     await using live = await liveValue(client, '/edited', options);
-    await live.set({ ...live.value, n: live.value.n + 1 });
+    await live.update((value) => ({ ...value, n: value.n + 1 }));
     expect(await textOf('/edited')).toBe('{"delay":2,"n":3,"zone":"a"}');
-  });
-
-  it('does not let a live value store a list of its default as input', async () => {
-    await using live = await liveValue(client, '/list', { schema: z.array(schema), default: [options.default] });
-    expect((await failure(live.set([{ delay: 2, n: 1 }, ...live.value]))).code).toBe('INVALID_VALUE');
-  });
-
-  it("does not let a live value store its default as the schema's input", async () => {
-    await using live = await liveValue(client, '/unset', options);
-    expect((await failure(live.set({ ...live.value, n: 1 }))).code).toBe('INVALID_VALUE');
-    await Promise.all([live.set({ delay: 2, n: 1 }), live.set({ delay: 3, n: 1 })]);
-    expect(live.value).toEqual({ delay: 3_000, n: 1 });
   });
 });
 
@@ -99,11 +87,6 @@ describe('a live value', () => {
     live.value.since.setTime(6);
     expect(live.value).toEqual({ hosts: ['a'], since: new Date(5) });
     expect(live.value).toBe(live.value);
-    expect((await failure(live.set(live.value))).code).toBe('BAD_ARGUMENTS');
-    const edited = live.value;
-    edited.hosts.push('b');
-    await live.set(edited);
-    expect(await textOf('/shared')).toBe('{"hosts":["a","b"],"since":5}');
   });
 
   it.each([
@@ -139,48 +122,6 @@ describe('a live value', () => {
     const { value } = await one.update((stored) => ({ ...stored, b: 1 }));
     expect(value).toEqual({ a: 4, b: 1 });
     expect(one.value).toEqual(value);
-  });
-
-  it('lets the last set of one field win, in the order of the calls', async () => {
-    const slowForFirst = z.object({ a: z.number(), b: z.number() }).refine(async ({ a }) => {
-      for (let trip = 0; a === 1 && trip < 10; trip += 1) await client.put('/round-trip', '');
-      return true;
-    });
-    await using one = await liveValue(client, '/ordered', { ...counters, schema: slowForFirst });
-    await using two = await liveValue(client, '/ordered', counters);
-    await Promise.all([1, 2, 3, 0].map((a) => one.set({ a, b: 0 })));
-    expect(await textOf('/ordered')).toBe('{"a":0,"b":0}');
-    await Promise.all([one.set({ a: 5, b: 0 }), two.set({ a: 6, b: 0 })]);
-    expect(await textOf('/ordered')).toMatch(/"a":[56]/);
-  });
-
-  it('does not set over data that it has never read, and limits the wait behind an earlier set', async () => {
-    await client.put('/unread', '{"a":7,"b":0}');
-    const late = cluster.client({ timeoutMs: PATIENCE_MS, logger: false });
-    cluster.isolate(late);
-    await using live = await liveValue(late, '/unread', { ...counters, defaultAfterMs: 0 });
-    const first = failure(live.set({ ...live.value, a: live.value.a + 1 }));
-    expect(await failure(live.set(live.value, { timeoutMs: 1 }))).toMatchObject({
-      code: 'TIMEOUT',
-      outcome: 'rejected',
-    });
-    expect((await failure(live.set(live.value, { signal: AbortSignal.abort() }))).code).toBe('ABORTED');
-    cluster.heal();
-    expect([(await first).code, await textOf('/unread')]).toEqual(['BAD_VERSION', '{"a":7,"b":0}']);
-  });
-
-  it("stores a field that equals the schema's default, unless it is converted", async () => {
-    await client.put('/defaults', '{}');
-    const schema = z.object({
-      n: z.number().default(10),
-      ms: z
-        .number()
-        .default(1)
-        .transform((s) => s * 1_000),
-    });
-    await using live = await liveValue(client, '/defaults', { schema, default: schema.parse({}) });
-    await live.set({ n: 10, ms: 1_000 });
-    expect(await textOf('/defaults')).toBe('{"n":10}');
   });
 
   it('has the type of its default if its codec has none', async () => {

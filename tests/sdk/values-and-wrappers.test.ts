@@ -26,7 +26,6 @@ it.for<[string, unknown]>([
     () => node.put(value),
     () => node.set(value),
     () => node.update(() => value),
-    () => live.set(value),
     () => live.update(() => value),
     () => new ServiceDirectory(client, '/services').announce('api', '1', value),
   ];

@@ -138,7 +138,6 @@ export const CALLS: Readonly<Record<string, Call>> = {
     close: withMirror((mirror) => mirror.close()),
   }),
   ...callsOf<Awaitable<zkl.LiveValue<number>>>('live', {
-    set: withLive((live) => live.set(2)),
     update: withLive((live) => live.update((value) => value + 1)),
     close: withLive((live) => live.close()),
   }),

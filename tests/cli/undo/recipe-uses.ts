@@ -234,7 +234,7 @@ export const USES = {
       default: 0,
       onError: () => undefined,
     });
-    await live.set(step);
+    await live.update(() => step);
   }),
   lock: held(({ session, path }) => new zkl.Lock(session, path).acquire()),
   'multi-lock': passing(async ({ session, path }) => {

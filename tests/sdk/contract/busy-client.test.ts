@@ -1,10 +1,9 @@
 // @module-tag slow
 /** Which writes a handover waits for, and what that costs, in round trips of virtual time. */
 import { AsyncResource } from 'node:async_hooks';
-import { Counter, enqueue, liveValue, Lock, Queue, runOnce, withLock, type Client } from '@zkl/client-sdk';
+import { Counter, enqueue, Lock, Queue, runOnce, withLock, type Client } from '@zkl/client-sdk';
 import { Redlock } from '@zkl/redlock';
 import { describe, expect, it } from 'vitest';
-import { z } from 'zod';
 import { BACKLOG_TRIPS, inVirtualTime, ROUND_TRIP_MS, type Scene } from './virtual-time.js';
 
 /** Enough for a free lock, and far less than a backlog. */
@@ -118,10 +117,6 @@ describe("a function's release does not wait for", () => {
     'an item that waits for updates': (client, scene) => {
       scene.keepBusy(client);
       scene.repeat(() => enqueue(client, '/queue', ''));
-    },
-    'the queued sets of a live value': async (client) => {
-      const live = await liveValue(client, '/live', { schema: z.number(), default: 0 });
-      for (let value = 0; value < 30; value++) void live.set(value);
     },
   };
   for (const [name, start] of Object.entries(OTHER_CODE))

@@ -166,7 +166,7 @@ describe.each(TRANSPORTS.slice(0, sample(1, 1, Infinity)))('%s', (transport) => 
         const live = await liveValue(client, '/c', { schema: jsonCodec(), default: 0 });
         void client.close();
         await fixture.logged('still_running');
-        await live.set(1);
+        await live.update(() => 1);
         expect(live.value).toBe(1);
       });
     });

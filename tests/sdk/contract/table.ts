@@ -354,7 +354,7 @@ export const DATA_TABLE: Readonly<Record<keyof typeof TABLE, DataRow>> = {
     recreatedZnode: 'it writes with the code of node.update',
     untouchedFields: keepsFields(async (client) => {
       const flags = await liveValue(client, '/a', { schema: CONVERTING, default: { delay: 0, n: 0 } });
-      await flags.set({ ...flags.value, n: 1 });
+      await flags.update((value) => ({ ...value, n: 1 }));
     }),
   },
   group: PLAIN,

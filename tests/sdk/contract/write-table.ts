@@ -39,9 +39,9 @@ export const WRITE_TABLE: Partial<Record<keyof typeof TABLE, Readonly<Record<str
     put: (client) => client.session().then((session) => () => new zkl.Queue(session, '/w/x').put('x')),
   },
   'live-value': {
-    async set(client) {
+    async update(client) {
       const live = await zkl.liveValue(client, '/w/x', { schema: z.number(), default: 0 });
-      return () => Promise.all([live.set(1), live.set(2), live.set(3)]);
+      return () => Promise.all([1, 2, 3].map((value) => live.update(() => value)));
     },
   },
   group: {

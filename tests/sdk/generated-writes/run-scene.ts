@@ -83,17 +83,6 @@ async function write({ client, liveValue }: Subject, path: string, scene: Scene,
     }
     case 'live.update':
       await live.update(edit);
-      break;
-    case 'live.set':
-      await live.set(given);
-      break;
-    case 'edit, live.set':
-      edit(live.value);
-      await live.set({ ...live.value });
-      break;
-    case 'sort, live.set':
-      (setup.settingsOf(live.value)['hosts'] as string[]).sort();
-      await live.set(edit(structuredClone(live.value)));
   }
   return given;
 }

@@ -89,7 +89,7 @@ const scenes = fc.record({
   /** Another writer changes `limit` after the live value's last read. */
   isStale: fc.constantFrom(false, false, false, true),
   changes: fc.subarray(keysOf(CHANGES), { minLength: 1 }),
-  call: fc.constantFrom('node.update', 'node.set', 'live.update', 'live.set', 'edit, live.set', 'sort, live.set'),
+  call: fc.constantFrom('node.update', 'node.set', 'live.update'),
 });
 
 export type Scene = typeof scenes extends fc.Arbitrary<infer T> ? T : never;
@@ -146,11 +146,11 @@ export function setUp(scene: Scene): Setup {
 }
 
 /** Refusing every write would keep the rule too, so these are the only accepted reasons. */
-export function mayBeRefused({ data, call, layout, extras, changes, isStale }: Scene): boolean {
-  if (data === 'newer' || data === 'malformed' || call === 'edit, live.set') return true;
+export function mayBeRefused({ data, call, layout, extras, changes }: Scene): boolean {
+  if (data === 'newer' || data === 'malformed') return true;
   if (data === 'missing' || data === 'empty') {
     const isDefaultNoInput = layout === 'oneWay' || extras.some((name) => ['scaled', 'set', 'split'].includes(name));
     return call.startsWith('node.') || isDefaultNoInput;
   }
-  return (isStale && call.endsWith('live.set')) || (layout === 'oneWay' && changes.includes('timeout'));
+  return layout === 'oneWay' && changes.includes('timeout');
 }

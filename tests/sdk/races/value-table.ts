@@ -1,5 +1,5 @@
 /** Races for the data of one znode. The outcomes are those of the calls in each serial order. */
-import { AtomicValue, Counter, fencedGet, fencedSet, jsonCodec, liveValue, type Client } from '@zkl/client-sdk';
+import { AtomicValue, Counter, fencedGet, fencedSet, jsonCodec, type Client } from '@zkl/client-sdk';
 import { z } from 'zod';
 import type { Race } from './race.js';
 
@@ -101,20 +101,6 @@ function editRaces(state: 'missing' | 'existing'): Race[] {
         return {
           a: () => new AtomicValue(a, path, PAIR).compareAndSet(seen, { x: 1, y: 0 }),
           b: () => new AtomicValue(b, path, PAIR).compareAndSet(seen, { x: 0, y: 1 }),
-          end: () => textOf(a, path),
-        };
-      },
-    },
-    {
-      name: `set and update of a live value, znode ${state}`,
-      outcomes: ['ok | 1 | {"x":1,"y":1}', 'BAD_VERSION | 0 | {"x":0,"y":1}'],
-      async start({ a, b, path }) {
-        await prepare(a, path);
-        const options = { schema: PAIR, default: initial };
-        const [own, other] = await Promise.all([liveValue(a, path, options), liveValue(b, path, options)]);
-        return {
-          a: () => own.set({ ...own.value, x: 1 }),
-          b: async () => (await other.update((pair) => ({ ...pair, y: 1 }))).value.x,
           end: () => textOf(a, path),
         };
       },

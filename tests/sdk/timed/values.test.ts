@@ -26,7 +26,6 @@ it('a live value rejects invalid arguments before it writes', async ({ admin }) 
     () => liveValue(admin, '/a', { ...NUMBER, signal: 1 as never }),
     () => live.update(1 as never),
     () => live.update(() => 1, { version: 0 } as never),
-    () => live.set(1, { version: 0 } as never),
   ])
     await expect(call()).rejects.toMatchObject({ code: 'BAD_ARGUMENTS' });
   expect(await admin.exists('/a')).toBeUndefined();

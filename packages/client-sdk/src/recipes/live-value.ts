@@ -71,15 +71,6 @@ export interface LiveValue<T> extends AsyncDisposable {
    *   the result is invalid or would not be read back; and the common errors.
    */
   update(fn: (value: T) => T | Promise<T>, options?: CallOptions): Promise<UpdateResult<T>>;
-  /**
-   * Writes a whole value. Of two writers that change the same field the last one wins, and changed
-   * fields are stored as the schema's input.
-   *
-   * @deprecated Use {@link LiveValue.update}, which loses no concurrent change.
-   * @throws {@link ZklError} `BAD_VERSION` if it would undo a change that `value` did not show yet;
-   *   `BAD_ARGUMENTS` if it lacks an edit of `value` that was undone; and the errors of `update`.
-   */
-  set(value: T, options?: CallOptions): Promise<void>;
   /** Stops the updates. `value` stays readable. */
   close(): Promise<void>;
 }
@@ -113,7 +104,6 @@ export async function liveValue<T>(client: Client, path: string, options: LiveVa
   const { signal, waitMs } = resolveArguments(client, path, options, arguments[3]);
   const onError = errorHandlerOf(client, path, options.onError);
   const { fallback, decode, writer } = createAccess(client, path, options);
-  let validZxid: bigint | undefined;
   let current = fallback;
   const listeners = new Listeners<[value: T, previous: T]>(diagnosticsOf(client), 'onChange', path);
   const closing = new AbortController();
@@ -127,10 +117,10 @@ export async function liveValue<T>(client: Client, path: string, options: LiveVa
     onError(err);
   }
 
-  function apply({ value = fallback, error, zxid: eventZxid }: TypedEvent<ProtectedValue<T>>): void {
+  function apply({ value = fallback, error }: TypedEvent<ProtectedValue<T>>): void {
     if (error !== undefined) return report(error);
     const previous = current;
-    [current, validZxid, live.error] = [value, eventZxid, undefined];
+    [current, live.error] = [value, undefined];
     if (value === previous || value.original === previous.original) return;
     listeners.emit(value.read(), previous.readUnedited());
   }
@@ -175,8 +165,6 @@ export async function liveValue<T>(client: Client, path: string, options: LiveVa
     },
     onChange: (callback) => listeners.add(callback),
     update: async (fn, call = {}, extra?: unknown) => untilShown(await writer.update(fn, call, extra)),
-    set: async (value, call = {}, extra?: unknown) =>
-      void (await untilShown(await writer.set(value, current, validZxid, call, extra))),
     close,
     [Symbol.asyncDispose]: close,
   };

@@ -9,14 +9,14 @@ import { JsonMerge, type Part, type Replaced } from './json-merge.js';
 import { jsonText, parseExactly, stringifyExactly } from './json-text.js';
 import { checkReadBack, type Proposal, type Rewriting } from './read-back.js';
 import { SchemaProbe, type Read } from './schema-probe.js';
-import { differences, fieldOf, isEqual, isEqualAt, isRecord, valueAt } from './value-shape.js';
+import { differences, fieldOf, isEqual, isEqualAt, isRecord } from './value-shape.js';
 
 /** A value, and the data from which the caller derived it. */
 export interface Edit {
   readonly value: unknown;
   /** Undefined if there is no znode. */
   readonly data: Uint8Array | null | undefined;
-  /** What a live value showed to the caller: its default, or the output for earlier data. */
+  /** The default of a live value. */
   readonly seen?: unknown;
   /** The form of the changed parts: `set` takes the schema's input, and `update` its output. */
   readonly changes: 'input' | 'output';
@@ -27,8 +27,8 @@ export async function rewriteJson(read: Read, hasSchema: boolean, edit: Edit): P
   const root: Part = { path: [], wanted: edit.value, ...(await baseOf(read, edit)) };
   if (!hasSchema && (root.stored === undefined || isEqual(root.stored, root.before)))
     return stringifyExactly(edit.value);
-  const isInput = ({ path, stored, before, wanted }: Part, { written }: JsonMerge): boolean => {
-    if (edit.changes === 'input') return !isEqual(before, wanted) && !isEqual(valueAt(edit.seen, path), wanted);
+  const isInput = ({ stored, before, wanted }: Part, { written }: JsonMerge): boolean => {
+    if (edit.changes === 'input') return !isEqual(before, wanted);
     // Beside another change, a field with its stored value is one that the caller converted back.
     return (
       stored !== undefined && isEqual(stored, wanted) && written.some((part) => !isEqual(part.stored, part.wanted))

@@ -8,8 +8,6 @@ import { compoundUpdate } from '../compound-write.js';
 /** One read-modify-write. */
 export interface ZnodeUpdate<T> {
   readonly ifMissing: 'reject' | 'create' | 'createWithParents';
-  /** For a caller that orders its writes itself. */
-  readonly skipsTurns?: true;
   /** The options of the next call: see {@link sharedDeadline}. */
   readonly call: () => CallOptions;
   /** Computes what to write. It is called again whenever another writer was faster. */
@@ -28,7 +26,7 @@ export function updateZnode<T>(calls: ZnodeCalls, path: string, update: ZnodeUpd
 async function repeatUpdate<T>(calls: ZnodeCalls, path: string, update: ZnodeUpdate<T>): Promise<Written<T>> {
   for (;;) {
     const limit = update.call();
-    const turn = update.skipsTurns ? () => undefined : takeTurn(calls, path, limit);
+    const turn = takeTurn(calls, path, limit);
     // Without a wait, the read keeps its place among the calls that follow `update`.
     const endTurn = typeof turn === 'function' ? turn : await turn;
     // The attempt reports an aborted signal, as every call does.

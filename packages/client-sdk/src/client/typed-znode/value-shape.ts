@@ -48,16 +48,12 @@ export function isEqualAt(a: unknown, b: unknown, path: FieldPath): boolean {
   return isEqual(valueAt(a, path), valueAt(b, path));
 }
 
-/**
- * The innermost parts in which two values differ.
- *
- * @param entersArrays - Compare arrays of the same length by element, instead of as a whole.
- */
-export function differences(a: unknown, b: unknown, entersArrays = true): FieldPath[] {
+/** The innermost parts in which two values differ. */
+export function differences(a: unknown, b: unknown): FieldPath[] {
   if (a === b) return [];
-  const areArrays = entersArrays && Array.isArray(a) && Array.isArray(b) && a.length === b.length;
+  const areArrays = Array.isArray(a) && Array.isArray(b) && a.length === b.length;
   if (!areArrays && !(hasFields(a) && hasFields(b))) return isEqual(a, b) ? [] : [[]];
   return Object.keys({ ...(a as object), ...(b as object) }).flatMap((key) =>
-    differences(fieldOf(a, key), fieldOf(b, key), entersArrays).map((path) => [key, ...path]),
+    differences(fieldOf(a, key), fieldOf(b, key)).map((path) => [key, ...path]),
   );
 }

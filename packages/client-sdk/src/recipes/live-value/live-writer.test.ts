@@ -1,10 +1,8 @@
-import { setImmediate } from 'node:timers/promises';
 import { describe, expect, it, vi } from 'vitest';
 import { makeError } from '../../base/api/zkl-error.js';
 import type { Client } from '../../client/api/client.js';
 import { jsonCodec } from '../../client/typed-znode/codec.js';
 import { LiveWriter } from './live-writer.js';
-import type { ProtectedValue } from './protected-value.js';
 
 type Pair = Readonly<Record<'a' | 'b', number>>;
 
@@ -42,51 +40,8 @@ function start(text: string | undefined) {
   const znode = new Znode();
   znode.put(text);
   const writer = new LiveWriter(znode as unknown as Client, '/a', jsonCodec<Pair>(), ZERO);
-  const set = (value: Pair, shownZxid?: bigint, lostEdit?: string): Promise<unknown> => {
-    const shown = { original: ZERO, takeLostEdit: () => lostEdit } as unknown as ProtectedValue<Pair>;
-    return writer.set(value, shown, shownZxid, {});
-  };
-  return { znode, writer, set };
+  return { znode, writer };
 }
-
-describe('set', () => {
-  it.each([
-    ['a change of another field that it has not seen', '{"a":0,"b":5}', 0n, 'BAD_VERSION'],
-    ['data that it has never read', '{"a":5,"b":0}', undefined, 'BAD_VERSION'],
-    ['invalid data', '{"a":', 1n, 'INVALID_VALUE'],
-  ])('does not overwrite %s', async (_, text, shownZxid, code) => {
-    const { znode, set } = start(text);
-    await expect(set({ a: 1, b: 0 }, shownZxid)).rejects.toMatchObject({ code });
-    expect(znode.text).toBe(text);
-  });
-
-  it.each([
-    ['a change of the same field', '{"a":5,"b":0}'],
-    ['empty data', ''],
-    ['a missing znode', undefined],
-  ])('replaces %s', async (_, text) => {
-    const { znode, set } = start(text);
-    await set({ a: 1, b: 0 }, 0n);
-    expect(znode.text).toBe('{"a":1,"b":0}');
-  });
-
-  it('replaces a value without fields, although it has missed a change', async () => {
-    const { znode, set } = start('5');
-    await set(ZERO, 0n);
-    expect(znode.text).toBe(JSON.stringify(ZERO));
-  });
-
-  it('follows its own earlier calls, which are slow and not shown yet', async () => {
-    const { znode, set } = start(JSON.stringify(ZERO));
-    vi.spyOn(znode, 'get').mockImplementationOnce(() => setImmediate().then(() => znode.get()));
-    await Promise.all([set({ a: 1, b: 0 }, 1n), set({ a: 2, b: 0 }, 1n), set({ a: 0, b: 3 }, 1n)]);
-    expect(znode.text).toBe('{"a":0,"b":3}');
-  });
-
-  it('refuses a value that lacks an edit which was undone', () => {
-    expect(() => start('').set(ZERO, 1n, 'a')).toThrow('An edit of a was undone');
-  });
-});
 
 describe('update', () => {
   it.each([

@@ -49,17 +49,3 @@ it.each([
   };
   expect([999, 1_000, 1_999].map(editAndRead)).toEqual(seen);
 });
-
-it.each<[Edit, object, string | undefined]>([
-  [(value) => value.list.reverse(), {}, 'value.list'],
-  [(value) => value.list.reverse(), { none: 1 }, undefined],
-  [(value) => value.list.push(3), { none: 1 }, 'value.list'],
-  [(value) => value.list.push(3), { list: [2, 1, 3] }, undefined],
-  [(value) => Object.assign(value, { list: null }), { none: 1 }, 'value.list'],
-  [(value) => Object.assign(value, { none: [] }), { list: [] }, 'value.none'],
-])('after the edit %s, a value with the change %j has lost %s', (edit, change, lost) => {
-  const value = new ProtectedValue(sample(), vi.fn());
-  edit(value.read());
-  expect(value.takeLostEdit({ ...sample(), ...change })).toBe(lost);
-  expect(value.takeLostEdit(sample())).toBeUndefined();
-});

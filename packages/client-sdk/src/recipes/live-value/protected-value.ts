@@ -1,18 +1,9 @@
-import {
-  differences,
-  fingerprint,
-  isEqual,
-  isEqualAt,
-  isRecord,
-  valueAt,
-} from '../../client/typed-znode/value-shape.js';
+import { isRecord } from '../../client/typed-znode/value-shape.js';
 
 /** The most keys, values and bytes that are compared at each read. */
 const COMPARED_MAX = 1_000;
 /** A larger value is compared at most once in this time, in milliseconds. */
 const COMPARE_EVERY_MS = 1_000;
-/** How many edited copies are remembered for `takeLostEdit`. */
-const EDITED_MAX = 8;
 
 /**
  * A value that its readers cannot change. They get a copy, which keeps its identity until somebody
@@ -28,7 +19,6 @@ export class ProtectedValue<T> {
   #parts: (readonly [part: object, contents: Contents])[] = [];
   readonly #isLarge: boolean;
   #comparedAtMs = performance.now();
-  #edited: T[] = [];
 
   /** @param onEdit - Called whenever an edit is undone. */
   constructor(value: T, onEdit: () => void) {
@@ -51,30 +41,11 @@ export class ProtectedValue<T> {
       return now.length === before.length && now.every((each, at) => Object.is(each, before[at]));
     });
     if (!isIntact) {
-      this.#edited = [...this.#edited, this.#copy].slice(-EDITED_MAX);
       this.#copy = this.#newCopy();
       this.#onEdit();
     }
     if (this.#isLarge) this.#comparedAtMs = performance.now();
     return this.#copy;
-  }
-
-  /**
-   * Names a field whose edit was undone since the last call, and which is unedited in `value`.
-   * Readers often sort a list in place, which loses no data, so that counts only if `value` has no
-   * change at all.
-   */
-  takeLostEdit(value: T): string | undefined {
-    this.readUnedited();
-    const { original } = this;
-    for (const edited of this.#edited.splice(0)) {
-      const hasChange = !isEqual(original, value);
-      for (const path of differences(original, edited, false)) {
-        if (hasChange && isReordered(valueAt(original, path), valueAt(edited, path))) continue;
-        if (isEqualAt(original, value, path)) return ['value', ...path].join('.');
-      }
-    }
-    return undefined;
   }
 
   #newCopy(): T {
@@ -105,10 +76,6 @@ export function deepCopy<T>(value: T, copies: Map<object, object> = new Map()): 
   // A Buffer's own `slice` does not copy.
   else if (value instanceof Uint8Array) record(Uint8Array.prototype.slice.call(value));
   return (copies.get(value) ?? value) as T;
-}
-
-function isReordered(a: unknown, b: unknown): boolean {
-  return Array.isArray(a) && Array.isArray(b) && isEqual(a.map(fingerprint).sort(), b.map(fingerprint).sort());
 }
 
 type Contents = readonly unknown[] | Uint8Array;

@@ -53,9 +53,6 @@ export async function serverSpans(
     span.setAttributes({
       'rpc.system.name': isGrpc ? 'grpc' : 'connectrpc',
       'rpc.method': method.name,
-      // OpenTelemetry has deprecated the next two, but queries written for release 0.2 use them.
-      'rpc.system': isGrpc ? 'grpc' : 'connect_rpc',
-      'rpc.service': service,
       'zkl.cluster.id': clusterId,
       'zkl.server.id': serverId,
       'zkl.path': paths === true && path !== undefined ? shownPath(path) : undefined,
