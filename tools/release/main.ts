@@ -10,8 +10,8 @@ if (version === undefined || version.startsWith('-') || rest.length > 0) {
   process.exit(1);
 }
 try {
-  const changes = release(process.cwd(), version, new Date());
-  console.log(`v${version} is committed and tagged; CHANGELOG.md has ${changes} changes.`);
+  release(process.cwd(), version);
+  console.log(`v${version} is committed and tagged.`);
   console.log('Look at it with "git show", then publish it: git push --follow-tags');
 } catch (error) {
   console.error(error instanceof Error ? error.message : error);

@@ -17,7 +17,7 @@ const write = (path: string, manifest: object): void => {
 };
 const pageOf = (version: string): string =>
   `Since 0.2.0, use registry.example/zkl:${version}. Or zkl-${version}.tgz, or ./zkl-client-sdk-${version}.tgz\n`;
-const today = new Date('2026-12-24T12:00:00Z');
+const changelog = ['0.10.0', '0.9.0', '0.3.0', '0.2.0'].map((version) => `## ${version}\n\n- A change.\n`).join('\n');
 
 beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), 'zkl-release-'));
@@ -30,6 +30,7 @@ beforeEach(() => {
   writeFileSync(join(root, 'deploy/Chart.yaml'), 'apiVersion: v2\nversion: 0.2.0\nappVersion: 0.2.0\n');
   mkdirSync(join(root, 'docs/operating'), { recursive: true });
   writeFileSync(join(root, 'docs/operating/deploy.md'), pageOf('0.2.0'));
+  writeFileSync(join(root, 'CHANGELOG.md'), changelog);
   git('init', '--quiet');
   git('config', 'user.name', 'Somebody');
   git('config', 'user.email', 'somebody@example.org');
@@ -38,15 +39,15 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(root, { recursive: true }));
 
-it('gives all packages the version, and names the commits since the last release', () => {
-  expect(release(root, '0.2.0', today)).toBe(1);
+it('gives all packages the version, and leaves the changelog as it was written', () => {
+  release(root, '0.2.0');
   writeFileSync(join(root, 'new.txt'), '');
   git('add', '--all');
   git('commit', '--quiet', '--message', 'Locks are fair');
   // A moving tag of the action is not a release.
   git('tag', '--annotate', 'v0', '--message', 'The action');
 
-  expect(release(root, '0.3.0', today)).toBe(1);
+  release(root, '0.3.0');
 
   expect(JSON.parse(read('packages/server/package.json'))).toMatchObject({
     version: '0.3.0',
@@ -57,34 +58,33 @@ it('gives all packages the version, and names the commits since the last release
   expect(read('deploy/Chart.yaml')).toBe('apiVersion: v2\nversion: 0.3.0\nappVersion: 0.3.0\n');
   expect(read('deploy/kustomization.yaml')).toBe("newTag: '0.3.0'\n");
   expect(read('docs/operating/deploy.md')).toBe(pageOf('0.3.0'));
-  expect(read('CHANGELOG.md')).toBe(
-    '# Changelog\n\n## 0.3.0 (2026-12-24)\n\n- Locks are fair\n\n## 0.2.0 (2026-12-24)\n\n- The first release.\n',
-  );
+  expect(read('CHANGELOG.md')).toBe(changelog);
   expect(git('tag', '--points-at', 'HEAD')).toBe('v0.3.0\n');
   expect(git('status', '--porcelain')).toBe('');
 });
 
 it('takes a prerelease of the version that the packages have before it is released', () => {
-  release(root, '0.2.0-rc.1', today);
+  release(root, '0.2.0-rc.1');
   expect(git('tag', '--points-at', 'HEAD')).toBe('v0.2.0-rc.1\n');
-  release(root, '0.2.0', today);
+  release(root, '0.2.0');
   expect(read('docs/operating/deploy.md')).toBe(pageOf('0.2.0'));
 });
 
 it('orders versions by their numbers, not as text', () => {
-  release(root, '0.9.0', today);
-  release(root, '0.10.0', today);
-  expect(() => release(root, '0.9.1', today)).toThrow('is older than 0.10.0');
+  release(root, '0.9.0');
+  release(root, '0.10.0');
+  expect(() => release(root, '0.9.1')).toThrow('is older than 0.10.0');
 });
 
 it('changes nothing if the version or the work tree is not right', () => {
-  release(root, '0.3.0', today);
+  release(root, '0.3.0');
   const before = git('rev-parse', 'HEAD');
-  expect(() => release(root, '0.3', today)).toThrow('is no version');
-  expect(() => release(root, '0.2.9', today)).toThrow('is older than 0.3.0');
-  expect(() => release(root, '0.3.0', today)).toThrow('a tag v0.3.0 already');
+  expect(() => release(root, '0.3')).toThrow('is no version');
+  expect(() => release(root, '0.2.9')).toThrow('is older than 0.3.0');
+  expect(() => release(root, '0.3.0')).toThrow('a tag v0.3.0 already');
+  expect(() => release(root, '0.4.0')).toThrow('CHANGELOG.md has no section "## 0.4.0"');
   writeFileSync(join(root, 'new.txt'), '');
-  expect(() => release(root, '0.4.0', today)).toThrow('not committed');
+  expect(() => release(root, '0.4.0')).toThrow('not committed');
   expect([git('rev-parse', 'HEAD'), git('status', '--porcelain')]).toEqual([before, '?? new.txt\n']);
 });
 

@@ -1,4 +1,4 @@
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { runProgramSync } from '../run-program.js';
@@ -15,12 +15,10 @@ const { valid, lt } = createRequire(import.meta.url)('semver') as Semver;
 export const SAMPLE_VERSION = /(?<=registry\.example\/zkl:)\d[\w.-]*\w|(?<=\bzkl-(?:[a-z]+-)*)\d[\w.-]*(?=\.tgz)/g;
 
 /**
- * Gives every workspace a version, writes the commits since the last release into CHANGELOG.md,
- * commits and tags. Throws before it changes anything if something is wrong.
- *
- * @returns How many commits the changelog names.
+ * Gives every workspace a version, commits and tags. Throws before it changes anything if something
+ * is wrong.
  */
-export function release(root: string, version: string, date: Date): number {
+export function release(root: string, version: string): void {
   const git = (...args: readonly string[]): string => runProgramSync('git', args, { cwd: root }).trim();
   const { version: old } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { version: string };
   const tag = `v${version}`;
@@ -32,6 +30,10 @@ export function release(root: string, version: string, date: Date): number {
   if (last !== null && lt(version, last)) throw new Error(`${version} is older than ${last}, the last release.`);
   if (tags.includes(tag)) throw new Error(`There is a tag ${tag} already: give a newer version.`);
   if (git('status', '--porcelain')) throw new Error('There are changes that are not committed: commit them first.');
+  // A prerelease has the section of its final release.
+  const heading = `## ${version.replace(/-.*/, '')}`;
+  if (!readFileSync(join(root, 'CHANGELOG.md'), 'utf8').split(/\r?\n/).includes(heading))
+    throw new Error(`CHANGELOG.md has no section "${heading}": describe the release for its users first.`);
 
   for (const path of git('ls-files', '--', 'package.json', '**/package.json').split('\n')) {
     const file = join(root, path);
@@ -52,22 +54,9 @@ export function release(root: string, version: string, date: Date): number {
   const lock = ['install', '--package-lock-only', '--ignore-scripts', '--no-audit', '--no-fund', '--loglevel=error'];
   runProgramSync('npm', lock, { cwd: root, stdio: ['ignore', 'ignore', 'inherit'] });
 
-  const range = tags[0] === undefined ? [] : [`${tags[0]}..HEAD`];
-  // Before the first release there is nothing that users could compare with.
-  const subjects = tags[0] === undefined ? ['The first release.'] : git('log', '--format=%s', ...range).split('\n');
-  const changelog = join(root, 'CHANGELOG.md');
-  const earlier = existsSync(changelog) ? readFileSync(changelog, 'utf8').replace(/^# .*\n+/, '') : '';
-  const day = date.toISOString().slice(0, 10);
-  const lines = subjects.filter(Boolean).map((subject) => `- ${subject}`);
-  writeFileSync(
-    changelog,
-    ['# Changelog', '', `## ${version} (${day})`, '', ...lines, '', earlier].join('\n').trimEnd() + '\n',
-  );
-
   git('add', '--all');
   git('commit', '--quiet', '--message', `Release ${version}`);
   git('tag', '--annotate', tag, '--message', `zkl ${version}`);
-  return lines.length;
 }
 
 /** Sets the version of a package.json and of its dependencies on other workspaces. */
