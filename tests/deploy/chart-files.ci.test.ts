@@ -53,20 +53,19 @@ describe.skipIf(!hasHelm())('files from the chart (need helm)', () => {
     const objects = await helm(['template', 'zkl', join(cwd, `zkl-${version}.tgz`)]);
     expect(objects).toContain(`image: ghcr.io/example/zkl:${version}\n`);
     const rules = await helm(['template', 'zkl', join(cwd, `zkl-${version}.tgz`)], { monitoring: { rules: true } });
-    expect(rules).toContain(`"https://github.com/Example/zkl/blob/v${version}/" }}${pageOf('ZklNoLeader')}`);
+    expect(rules).toContain(`'https://github.com/Example/zkl/blob/v${version}/${pageOf('ZklNoLeader')}`);
   });
 
   it.skipIf(!succeeds('command -v promtool')).each([
-    { sourcesUrl: 'https://example.org/zkl', labels: {}, start: 'https://example.org/zkl/' },
-    { sourcesUrl: 'https://example.org/zkl/', labels: { zkl_sources: 'https://own/' }, start: 'https://own/' },
-    { sourcesUrl: '', labels: { zkl_sources: 'https://own/' }, start: 'https://own/' },
-  ])('the links start with $start for $sourcesUrl and $labels', async ({ sourcesUrl, labels, start }) => {
+    { sourcesUrl: 'https://example.org/zkl', start: 'https://example.org/zkl/' },
+    { sourcesUrl: 'https://example.org/zkl/', start: 'https://example.org/zkl/' },
+  ])('the links start with $start for $sourcesUrl', async ({ sourcesUrl, start }) => {
     const all = await rulesOf({ monitoring: { rules: true, sourcesUrl } });
     expect(new Set(JSON.stringify(all).match(/(?<="runbook_url":").*?(?=docs\/)/g)).size).toBe(1);
     const text = readSource('deploy/monitoring/alerts.test.yaml').replaceAll('runbook_url: ', `$&${start}`);
     const [test] = (parse(text, { merge: true }) as { tests: object[] }).tests;
     expect(JSON.stringify(test)).toContain(start);
-    expect(await testRules(all[0], { ...test, external_labels: labels })).toContain('SUCCESS');
+    expect(await testRules(all[0], test!)).toContain('SUCCESS');
   });
 
   it.skipIf(!succeeds('command -v promtool'))("the manual's commands put the links into the rules", async () => {
@@ -81,7 +80,7 @@ describe.skipIf(!hasHelm())('files from the chart (need helm)', () => {
   // The values are JSON here, so a number is what YAML makes of an unquoted word.
   it('passes restore.flags on unchanged, or refuses them before a server stops', async () => {
     const argsOf = async (flags: unknown[], from = 'volume'): Promise<string[]> =>
-      podsOf(await render({ bootstrap: false, restore: { from, flags } })).flatMap(({ containers }) =>
+      podsOf(await render({ bootstrap: false, restore: { from, setAside: 'a', flags } })).flatMap(({ containers }) =>
         containers.flatMap(({ args = [] }) => args),
       );
     const flags = ['--until', '0x300000a2f', '--after-token', 281_492_156_579_847];

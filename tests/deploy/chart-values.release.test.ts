@@ -44,7 +44,6 @@ describe.skipIf(!hasHelm())("the chart's optional values (needs helm)", () => {
   it.each([
     [{ replicas: 1 }, 'needs initialMembers: 1'],
     [{ initialMembers: 1 }, 'add the others with bootstrap: false'],
-    [restoring({ setAside: '' }, { initialMembers: 1 }), 'set restore.setAside'],
     [restoring({ pod: 1 }, { initialMembers: 1 }), 'restore.pod must be 0'],
     [restoring({ setAside: true }), 'setAside'],
     [restoring({ setAside: '../a' }), 'setAside'],
@@ -70,21 +69,10 @@ describe.skipIf(!hasHelm())("the chart's optional values (needs helm)", () => {
     expect(find(objects, 'NetworkPolicy', 'zkl-restore')!.spec!.egress).toMatchObject([{ to: peer('zkl-source') }]);
   });
 
-  // The chart cannot tell an image's release from its tag, nor see the user's own NetworkPolicies.
-  it.each(['zkl:0.10.0', 'zkl:stable', ''])(
-    'restore as 0.10 does without restore.setAside, with image %j',
-    async (image) => {
-      const objects = await renderPublished(restoring({ setAside: '' }, { image }));
-      expect(claimsOf(podOf(objects, 'zkl-restore'))).toEqual(['data-zkl-0', 'zkl-backups']);
-      expect(JSON.stringify(objects)).not.toMatch(/zkl-source|--via/);
-    },
-  );
-
   it.each([
     [restoring({ pod: 1 }, { replicas: 5 }), 'restore set-aside-4 set-aside-3 set-aside-2 set-aside-0'],
     [restoring({}, { initialMembers: 1 }), 'set-aside-2 set-aside-1 restore'],
     [restoring({ pod: 2 }, { env: { ZKL_MEMBERS: '3=zkl-2.zkl:7001' } }), 'set-aside-1 set-aside-0 restore'],
-    [restoring({ setAside: '' }), 'restore'],
     [restoring({ from: '' }), ''],
   ])('order the Jobs of %j so that two clusters can never start', async (values, steps) => {
     expect(stepsOf(await render(values)).join(' ')).toBe(steps);

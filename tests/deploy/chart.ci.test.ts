@@ -35,7 +35,10 @@ describe.skipIf(!hasHelm())('the chart (needs helm)', () => {
   beforeAll(async () => {
     plain = await render();
     full = await render(FULL);
-    restoring = await render({ ...FULL, restore: { from: 'remote', pod: 1, flags: ['--after-epoch', 6_553_600] } });
+    restoring = await render({
+      ...FULL,
+      restore: { from: 'remote', setAside: 'a', pod: 1, flags: ['--after-epoch', 6_553_600] },
+    });
   });
 
   it('passes helm lint, and fits the schema of Kubernetes', async () => {
@@ -71,6 +74,8 @@ describe.skipIf(!hasHelm())('the chart (needs helm)', () => {
     [{ existingSecret: 'a', policy: { enforce: true } }, 'never writes'],
     [{ restore: { from: 'volume' } }, 'needs bootstrap: false'],
     [{ bootstrap: false, restore: { from: 'remote' } }, 'needs backup.remote'],
+    [{ bootstrap: false, restore: { from: 'volume' } }, 'needs restore.setAside'],
+    [{ bootstrap: false, restore: { from: 'survivor' } }, 'needs restore.setAside'],
     [{ networkPolicy: { enabled: true } }, 'Set networkPolicy.apiServer'],
     [{ ...FULL, monitoring: { podMonitor: true } }, 'Set networkPolicy.scrapers'],
     [{ bootstrap: false, restore: { from: 'volume', pod: 3 } }, 'less than replicas'],
@@ -204,12 +209,16 @@ describe.skipIf(!hasHelm())('the chart (needs helm)', () => {
     [['--after-epoch', 7], '/a\\.zklb'],
     [['--after-token', '281492156579847'], '/a\\.zklb'],
   ])('with restore.file and the flags %j, downloads %s', async (flags, pattern) => {
-    const objects = await render({ ...FULL, restore: { from: 'remote', file: 'a.zklb', flags } });
+    const objects = await render({ ...FULL, restore: { from: 'remote', setAside: 'a', file: 'a.zklb', flags } });
     expect(podOf(objects, 'Job', 'zkl-restore').initContainers![0]!.command).toContain(pattern);
   });
 
   it('restores from a survivor without the backup volume', async () => {
-    const pod = podOf(await render({ bootstrap: false, restore: { from: 'survivor' } }), 'Job', 'zkl-restore');
+    const pod = podOf(
+      await render({ bootstrap: false, restore: { from: 'survivor', setAside: 'a' } }),
+      'Job',
+      'zkl-restore',
+    );
     expect(pod.containers[0]!.args).toEqual(['restore', '/data/zkl']);
     expect(JSON.stringify(pod)).not.toContain('zkl-backups');
   });

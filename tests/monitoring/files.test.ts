@@ -80,7 +80,7 @@ describe('alerts and the problems of `zkl status`', () => {
     const all = new Set([...alerts.map(({ alert }) => alert), ...ofChart, ...Object.keys(PROBLEMS)]);
     expect(new Set(sections.keys())).toEqual(all);
     for (const { alert, annotations } of alerts) {
-      expect(annotations.runbook_url).toBe(`{{ $externalLabels.zkl_sources }}${pageOf(alert)}`);
+      expect(annotations.runbook_url).toBe(pageOf(alert));
       expect(annotations.description, alert).toMatch(/^[A-Z].*\.$/);
     }
   });

@@ -68,14 +68,13 @@ restore:
   #             latest epoch, unless you give file and one of --after-token and --after-epoch
   #   survivor: the data of the pod below
   from: ''
-  # A new name for each restore, such as its date. The other pods' data moves to
-  # /data/zkl.before-NAME. Without a name, you must delete their claims before you start the servers.
+  # Required with from: a new name for each restore, such as its date. The other pods' data moves
+  # to /data/zkl.before-NAME.
   setAside: ''
   # The backup's file name. Default: the newest. For survivor, the old data of an earlier restore:
   # zkl.before-NAME or zkl/before-restore-N.
   file: ''
   # The pod that gets the data. Unless it is an initial member, it must be in env.ZKL_MEMBERS.
-  # From volume without setAside, choose a pod in the backup volume's zone.
   pod: 0
   # Flags of `zkl-server restore`, such as [--until, '0x300000a2f']. Quote the values.
   flags: []

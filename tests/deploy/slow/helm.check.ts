@@ -29,14 +29,6 @@ const [protect = '', backUp = ''] = manual('Protect the data');
 const [restore = '', restart = ''] = manual('Restore');
 const upgrade = /^helm upgrade .*/m.exec(protect)![0];
 
-/** The second step of a restore without `restore.setAside`, as the manual of 0.10 has it. */
-const DELETE_AND_START = `pod=$(kubectl get jobs -n coordination -o 'jsonpath={..hostname}' \\
-  --field-selector metadata.name=zkl-restore,status.successful=1)
-kubectl delete pvc -n coordination -l app.kubernetes.io/name=zkl \\
-  --field-selector "metadata.name!=data-\${pod:?no restore has succeeded}" \\
-  && kubectl delete job zkl-restore -n coordination \\
-  && helm upgrade zkl deploy/helm/zkl -f values.yaml --wait -n coordination`;
-
 /** Prints what a client without TLS can do. Its argument is a server's address. */
 const KAZOO = `import sys
 from kazoo.client import KazooClient
@@ -318,11 +310,11 @@ it("restore with the backups in zkl-0's zone: Helm times out, and both commands 
   expect(await oldData()).toBe('lost+found\nzkl');
 });
 
-it("restore with the backups in zkl-1's zone: the steps of 0.10 still work", async () => {
+it("restore with the backups in zkl-1's zone: without restore.setAside, no server stops", async () => {
   await expectRestoreInZoneOf('zkl-1', async () => {
-    await cluster.type('kubectl delete job zkl-restore --ignore-not-found');
-    await expect(cluster.type(DELETE_AND_START)).rejects.toThrow('no restore has succeeded');
-    await cluster.type(restore.replace(/setAside=.*/, 'pod=1'), DELETE_AND_START);
+    await expect(cluster.type(restore.replace(/,restore.setAside=.*/, ''))).rejects.toThrow('needs restore.setAside');
+    await cluster.expectVoters(3);
+    await cluster.type(restore, restart);
   });
 });
 

@@ -1,7 +1,6 @@
 # Copied from deploy/monitoring by deploy/helm/render.sh.
 # Prometheus alerting rules. One Prometheus can monitor many clusters, distinguished by cluster_id.
 # docs/operating/problems.md explains each alert, and monitor.md how to make runbook_url a link.
-# The label zkl_sources is optional. It keeps the links of those who have set it for release 0.11.
 groups:
   - name: zkl
     rules:
@@ -20,7 +19,7 @@ groups:
             for still_not_serving in their logs, and repair the network between them. If a majority
             of the data directories is lost, see `zkl-server restore --help`. `zkl status` shows the
             details.
-          runbook_url: '{{ $externalLabels.zkl_sources }}docs/operating/problems.md#zklnoleader'
+          runbook_url: 'docs/operating/problems.md#zklnoleader'
       # Only the leader reports the *_counting metrics; the other servers report 0. They are compared
       # with the leader's own member list, because a removed or isolated server has an outdated one.
       - alert: ZklNextLossStops
@@ -34,7 +33,7 @@ groups:
           description: >-
             Bring back or replace the missing server first. Until then, do not restart another one.
             `zkl status` shows the details.
-          runbook_url: '{{ $externalLabels.zkl_sources }}docs/operating/problems.md#zklnextlossstops'
+          runbook_url: 'docs/operating/problems.md#zklnextlossstops'
       - alert: ZklServerAway
         expr: >-
           max by (cluster_id) (
@@ -49,7 +48,7 @@ groups:
             process is not frozen, and read its log for a problem of its network or disk. Only if it
             is lost for good, run `zkl members remove ID`, and start a new server with --join. `zkl
             status` shows the details.
-          runbook_url: '{{ $externalLabels.zkl_sources }}docs/operating/problems.md#zklserveraway'
+          runbook_url: 'docs/operating/problems.md#zklserveraway'
       - alert: ZklStateDiverged
         expr: zkl_state_diverged == 1
         labels: { severity: critical }
@@ -59,7 +58,7 @@ groups:
             Start every server that is down, with its data: a majority then repairs the server that
             differs. If the problem lasts with all servers up, keep copies of all data directories,
             and report a bug. `zkl status` shows the details.
-          runbook_url: '{{ $externalLabels.zkl_sources }}docs/operating/problems.md#zklstatediverged'
+          runbook_url: 'docs/operating/problems.md#zklstatediverged'
       - alert: ZklDataDirectoryLost
         expr: zkl_data_directory_lost == 1
         labels: { severity: critical }
@@ -71,7 +70,7 @@ groups:
             moved or unmounted, put it back. Otherwise restart this server with an empty one and
             --initial-cluster-state existing, if a majority of the voters still has theirs. If not,
             restore that backup: see `zkl-server restore --help`. `zkl status` shows the details.
-          runbook_url: '{{ $externalLabels.zkl_sources }}docs/operating/problems.md#zkldatadirectorylost'
+          runbook_url: 'docs/operating/problems.md#zkldatadirectorylost'
       - alert: ZklWritesRefused
         expr: zkl_writes_refused == 1
         labels: { severity: critical }
@@ -82,7 +81,7 @@ groups:
             MiB by default), or enlarge it. The server then recovers by itself. Never delete log
             segments or snapshots. If df shows free space, the inodes (df -i) or a quota are used
             up. `zkl status` shows the details.
-          runbook_url: '{{ $externalLabels.zkl_sources }}docs/operating/problems.md#zklwritesrefused'
+          runbook_url: 'docs/operating/problems.md#zklwritesrefused'
       - alert: ZklDiskFillsUp
         expr: zkl_disk_free_bytes / zkl_disk_size_bytes < 0.2
         for: 10m
@@ -92,7 +91,7 @@ groups:
           description: >-
             Free some space on the disk of the data directory by moving other files away, or enlarge
             it. Never delete log segments or snapshots. `zkl status` shows the details.
-          runbook_url: '{{ $externalLabels.zkl_sources }}docs/operating/problems.md#zkldiskfillsup'
+          runbook_url: 'docs/operating/problems.md#zkldiskfillsup'
       - alert: ZklInodesRunOut
         expr: zkl_disk_free_inodes < 10000 and zkl_disk_free_inodes / zkl_disk_inodes < 0.2
         for: 10m
@@ -103,7 +102,7 @@ groups:
             Move files of other programs off the disk of the data directory, or enlarge it: df -i
             shows its inodes. Never delete log segments or snapshots. `zkl status` shows the
             details.
-          runbook_url: '{{ $externalLabels.zkl_sources }}docs/operating/problems.md#zklinodesrunout'
+          runbook_url: 'docs/operating/problems.md#zklinodesrunout'
       - alert: ZklSlowDisk
         expr: >-
           histogram_quantile(0.99,
@@ -114,7 +113,7 @@ groups:
           summary: '{{ $labels.cluster_id }}: the disk of server {{ $labels.server_id }} is slow'
           description: >-
             Give the data directory its own SSD, or more IOPS.
-          runbook_url: '{{ $externalLabels.zkl_sources }}docs/operating/problems.md#zklslowdisk'
+          runbook_url: 'docs/operating/problems.md#zklslowdisk'
       # Each new leader starts an epoch. Ignore the jump of tens of thousands after a restore, and
       # the 0 that a server reports while it replays its log.
       - alert: ZklLeaderChanges
@@ -126,7 +125,7 @@ groups:
           description: >-
             Read the reason of the event not_serving in the logs. Fix stalls and packet loss, or
             raise timing.electionTimeoutMs. `zkl status` shows the details.
-          runbook_url: '{{ $externalLabels.zkl_sources }}docs/operating/problems.md#zklleaderchanges'
+          runbook_url: 'docs/operating/problems.md#zklleaderchanges'
       # Servers are scraped at different times, so compare each clock's distance from the time of its
       # scrape. The clock of Prometheus cancels out.
       - alert: ZklClockSkew
@@ -140,7 +139,7 @@ groups:
           description: >-
             Synchronize the clocks of all servers, for example with NTP. No restart is needed. `zkl
             status` shows the details.
-          runbook_url: '{{ $externalLabels.zkl_sources }}docs/operating/problems.md#zklclockskew'
+          runbook_url: 'docs/operating/problems.md#zklclockskew'
       - alert: ZklCertificateEnds
         expr: zkl_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels: { severity: warning }
@@ -151,7 +150,7 @@ groups:
             zkl issued it, run `zkl cert cluster --renew` in the directory where you created it, or
             for the certificate of a single server see `zkl help cert server`. If a CA expires,
             replace that CA. `zkl status` shows the details.
-          runbook_url: '{{ $externalLabels.zkl_sources }}docs/operating/problems.md#zklcertificateends'
+          runbook_url: 'docs/operating/problems.md#zklcertificateends'
       # The metric resets when a server restarts, so use its maximum over time. A new cluster has 26
       # hours to make its first backup.
       - alert: ZklNoBackup
@@ -165,7 +164,7 @@ groups:
           description: >-
             Read the log of the job that saves backups, or create that job. Save one now: see `zkl
             help backup save`.
-          runbook_url: '{{ $externalLabels.zkl_sources }}docs/operating/problems.md#zklnobackup'
+          runbook_url: 'docs/operating/problems.md#zklnobackup'
       # `zkl backup follow` polls several times a second. The alert clears after a day without
       # polls, on the assumption that it was stopped on purpose.
       - alert: ZklBackupFollowStopped
@@ -179,7 +178,7 @@ groups:
           description: >-
             Read the output of `zkl backup follow`, and restart it before the servers purge their
             logs.
-          runbook_url: '{{ $externalLabels.zkl_sources }}docs/operating/problems.md#zklbackupfollowstopped'
+          runbook_url: 'docs/operating/problems.md#zklbackupfollowstopped'
       # A `zkl backup follow` in a restart loop still polls or downloads a backup at each start,
       # which satisfies the two rules above. It polls far less than the usual 5 times a second, or
       # somewhat less while it downloads one backup after another.
@@ -196,7 +195,7 @@ groups:
           summary: '{{ $labels.cluster_id }}: zkl backup follow keeps failing'
           description: >-
             Read the output of `zkl backup follow`: it may need an upgrade or disk space.
-          runbook_url: '{{ $externalLabels.zkl_sources }}docs/operating/problems.md#zklbackupfollowfailing'
+          runbook_url: 'docs/operating/problems.md#zklbackupfollowfailing'
       - alert: ZklScrapeFails
         expr: up{job="zkl"} == 0
         for: 5m
@@ -206,7 +205,7 @@ groups:
           description: >-
             If the process has ended, look up its exit code, fix the cause, and start it. Otherwise
             check its adminAddress and the firewall.
-          runbook_url: '{{ $externalLabels.zkl_sources }}docs/operating/problems.md#zklscrapefails'
+          runbook_url: 'docs/operating/problems.md#zklscrapefails'
       - alert: ZklNotServing
         expr: zkl_serving == 0
         for: 5m
@@ -217,7 +216,7 @@ groups:
             Wait if the server is starting or catching up. Otherwise fix the reason that its /readyz
             and the event still_not_serving in its log give. Stop a server that was removed, or
             restart it to join again. `zkl status` shows the details.
-          runbook_url: '{{ $externalLabels.zkl_sources }}docs/operating/problems.md#zklnotserving'
+          runbook_url: 'docs/operating/problems.md#zklnotserving'
       - alert: ZklMemoryFillsUp
         expr: zkl_data_bytes / zkl_data_bytes_max > 0.8 and zkl_leading == 1
         for: 10m
@@ -228,7 +227,7 @@ groups:
             Find the largest subtrees with `zkl du /`, and delete what is not needed. Or give all
             servers more memory, and raise limits.dataBytesMax if it is set. `zkl status` shows the
             details.
-          runbook_url: '{{ $externalLabels.zkl_sources }}docs/operating/problems.md#zklmemoryfillsup'
+          runbook_url: 'docs/operating/problems.md#zklmemoryfillsup'
       - alert: ZklFollowerLags
         expr: zkl_peer_lag_bytes > 8 * 1024 * 1024
         for: 10m
@@ -238,7 +237,7 @@ groups:
           description: >-
             Check the disk of that server, its CPU load and its network to the leader, or write
             less. It catches up by itself. `zkl status` shows the details.
-          runbook_url: '{{ $externalLabels.zkl_sources }}docs/operating/problems.md#zklfollowerlags'
+          runbook_url: 'docs/operating/problems.md#zklfollowerlags'
       - alert: ZklOverloaded
         expr: zkl_event_loop_delay_p99_seconds > 0.1
         for: 10m
@@ -248,7 +247,7 @@ groups:
           description: >-
             Raise the CPU limit, stop swapping, or find the load with `zkl clients` and in
             zkl_operations_total. `zkl status` shows the details.
-          runbook_url: '{{ $externalLabels.zkl_sources }}docs/operating/problems.md#zkloverloaded'
+          runbook_url: 'docs/operating/problems.md#zkloverloaded'
       - alert: ZklClientLimited
         expr: rate(zkl_owner_refusals_total[5m]) > 0
         for: 1m
@@ -258,7 +257,7 @@ groups:
           description: >-
             Find who holds or sends the most with `zkl clients`, and stop or fix that application.
             If the load is intended, raise the limit. `zkl status` shows the details.
-          runbook_url: '{{ $externalLabels.zkl_sources }}docs/operating/problems.md#zklclientlimited'
+          runbook_url: 'docs/operating/problems.md#zklclientlimited'
       - alert: ZklReloadFailed
         expr: zkl_reload_failed == 1
         for: 1m
@@ -269,7 +268,7 @@ groups:
             Correct the files that the event reload_failed in the log of that server names. It
             reloads them within 10 s. Do not restart it before that, because it may not start. `zkl
             status` shows the details.
-          runbook_url: '{{ $externalLabels.zkl_sources }}docs/operating/problems.md#zklreloadfailed'
+          runbook_url: 'docs/operating/problems.md#zklreloadfailed'
       - alert: ZklOpenToEverybody
         expr: zkl_auth_open_to_everybody == 1
         labels: { severity: warning }
@@ -279,7 +278,7 @@ groups:
             Restart each of these servers with an enforced policy (auth.policyFile) and a peer
             secret (peerSecretFile), or let it listen only on loopback (--host 127.0.0.1). `zkl
             status` shows the details.
-          runbook_url: '{{ $externalLabels.zkl_sources }}docs/operating/problems.md#zklopentoeverybody'
+          runbook_url: 'docs/operating/problems.md#zklopentoeverybody'
       # Only the leader counts jobs. The last count applies until the next leader has reported, so a
       # change of leader neither resolves these alerts nor restarts their time.
       - alert: ZklJobFailed
@@ -292,7 +291,7 @@ groups:
           description: >-
             Read the error with `zkl schedules PATH`, and fix its cause. Then repeat the run with
             `zkl schedules retry PATH`. `zkl status` shows the details.
-          runbook_url: '{{ $externalLabels.zkl_sources }}docs/operating/problems.md#zkljobfailed'
+          runbook_url: 'docs/operating/problems.md#zkljobfailed'
       # A deploy can leave a job without an instance, and an outage can leave it overdue, for a while.
       - alert: ZklJobUnhealthy
         expr: >-
@@ -307,4 +306,4 @@ groups:
             has no instance, restart an instance whose run hangs, and finish a deploy that changes
             the expression. Only if the job is obsolete, run `zkl schedules remove PATH`. `zkl
             status` shows the details.
-          runbook_url: '{{ $externalLabels.zkl_sources }}docs/operating/problems.md#zkljobunhealthy'
+          runbook_url: 'docs/operating/problems.md#zkljobunhealthy'

@@ -78,15 +78,6 @@ annotations: {{ toJson . }}
 {{- end }}
 {{- end }}
 
-{{/*
-Whether a pod of its own reads the backup volume for the restore. That works in any zone, but needs
-an image of 0.11, a valid certificate and a connection between two pods, none of which the chart can
-check. A restore without restore.setAside is that of 0.10, and must work without them.
-*/}}
-{{- define "zkl.servesBackups" -}}
-{{- if and (eq (toString .Values.restore.from) "volume") .Values.restore.setAside }}true{{ end -}}
-{{- end }}
-
 {{- define "zkl.ca" -}}
 {{- if .Values.tls.caConfigMap -}}
 configMap: { name: {{ quote .Values.tls.caConfigMap }}, items: [{ key: ca.crt, path: ca.pem }] }

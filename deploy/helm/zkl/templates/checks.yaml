@@ -79,8 +79,8 @@
 {{- end }}
 {{- $previous = toString $word }}
 {{- end }}
-{{- if and .from $startsAlone (not .setAside) }}
-{{- fail "With initialMembers: 1, set restore.setAside. The restored pod serves at once, so other pods with old data would be a second cluster." }}
+{{- if and .from (not .setAside) }}
+{{- fail "restore.from needs restore.setAside. Set it to a new name, such as today's date: the other pods' data moves to /data/zkl.before-NAME, so do not delete their claims." }}
 {{- end }}
 {{- if and .from $startsAlone (gt (int .pod) 0) (not $.Values.env.ZKL_MEMBERS) }}
 {{- fail "With initialMembers: 1, restore.pod must be 0, or be listed in env.ZKL_MEMBERS." }}

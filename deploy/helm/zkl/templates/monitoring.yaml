@@ -1,9 +1,8 @@
 {{- $name := include "zkl.name" . -}}
-{{- /* The start of each runbook_url. The label keeps its effect where it was set for release 0.11. */ -}}
-{{- $label := "{{ $externalLabels.zkl_sources }}" -}}
-{{- $sources := $label -}}
+{{- /* The start of each runbook_url. */ -}}
+{{- $sources := "" -}}
 {{- with .Values.monitoring.sourcesUrl | default (index .Chart.Annotations "sources") }}
-{{- $sources = printf `{{ or $externalLabels.zkl_sources "%s/" }}` (trimSuffix "/" .) }}
+{{- $sources = print (trimSuffix "/" .) "/" }}
 {{- end }}
 {{- if .Values.monitoring.podMonitor }}
 apiVersion: monitoring.coreos.com/v1
@@ -22,7 +21,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata: { name: {{ $name }}, labels: {{ toJson .Values.monitoring.labels }} }
 spec:
-  {{- .Files.Get "files/alerts.yaml" | replace $label $sources | nindent 2 }}
+  {{- .Files.Get "files/alerts.yaml" | replace "runbook_url: '" (print "runbook_url: '" $sources) | nindent 2 }}
 {{- end }}
 {{- if and .Values.bootstrap (or .Values.monitoring.podMonitor .Values.monitoring.rules) }}
 {{- $id := include "zkl.clusterId" . }}

@@ -1,4 +1,4 @@
-{{- if and .Values.restore.from .Values.restore.setAside }}
+{{- if .Values.restore.from }}
 {{- $name := include "zkl.name" . }}
 {{- /*
 The claims that may have old data include those that a scale-down has left, and exclude lost ones,

@@ -1,4 +1,4 @@
-{{- if include "zkl.servesBackups" . }}
+{{- if eq (toString .Values.restore.from) "volume" }}
 {{- $name := include "zkl.name" . }}
 {{- $pod := print $name "-" .Values.restore.pod }}
 # The backup volume may be in another zone than the restored one, so no pod mounts both. This pod

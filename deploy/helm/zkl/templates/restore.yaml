@@ -1,7 +1,6 @@
 {{- $name := include "zkl.name" . -}}
 {{- $pod := print $name "-" .Values.restore.pod -}}
 {{- $from := .Values.restore.from -}}
-{{- $isServed := include "zkl.servesBackups" . -}}
 {{- if or $from .Values.kustomize }}
 apiVersion: batch/v1
 kind: Job
@@ -58,7 +57,7 @@ spec:
           args:
             - restore
             - {{ eq $from "survivor" | ternary (print "/data/" (default "zkl" .Values.restore.file)) (print "/backups/" .Values.restore.file) | quote }}
-            {{- if $isServed }}
+            {{- if eq $from "volume" }}
             - --via={{ $pod }}.{{ $name }}-source.$(NAMESPACE).svc:7001
             {{- end }}
             {{- range .Values.restore.flags }}
@@ -83,10 +82,10 @@ spec:
         - name: secrets
           {{- include "zkl.secrets" . | nindent 10 }}
         - name: backups
-          {{- if or $isServed (has $from (list "remote" "survivor")) }}
-          emptyDir: {}
-          {{- else }}
+          {{- if .Values.kustomize }}
           persistentVolumeClaim: { claimName: {{ $name }}-backups }
+          {{- else }}
+          emptyDir: {}
           {{- end }}
         {{- if and (eq $from "remote") .Values.backup.rcloneSecret }}
         - { name: rclone, secret: { secretName: {{ quote .Values.backup.rcloneSecret }} } }
