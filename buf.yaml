@@ -20,5 +20,3 @@ breaking:
   except:
     # A message may move to another file of its package, which imports the new one publicly.
     - MESSAGE_NO_DELETE
-    # Releases up to 0.2 had no go_package, and this rule reports adding one as a change.
-    - FILE_SAME_GO_PACKAGE

@@ -73,8 +73,8 @@ interface Parts {
  * write to a file opened with O_DSYNC.
  *
  * Member lists: the store raises its format before it stores the first one. A joining server
- * receives a list before it has applied the cluster's feature level, and release 0.2 would misread
- * that list.
+ * receives a list before it has applied the cluster's feature level, and the format must cover all
+ * that the directory contains.
  *
  * Arguments: what recovery would not return is refused with ARGUMENT_INVALID, and the store stays
  * usable. Bytes are copied in both directions, unless `reuseBuffers` is set.

@@ -3,8 +3,8 @@
  * deletes it like any container, but it becomes persistent once a user writes to it.
  *
  * A transaction marks containers as implicit by the step `exists('/')` directly after their
- * creates. A create mode or a flag would be malformed for earlier releases, and a write can be
- * resent or forwarded to any of them. They apply this step, and create ordinary containers.
+ * creates. Stored logs and clients of 0.13 use this mark. Below feature level 7, the step is an
+ * ordinary one, and so are the containers.
  */
 import { KIND_CREATE, KIND_EXISTS, KIND_TRANSACTION, MODE_CONTAINER } from './command-layout.js';
 import type { CommandReader } from './command-reader.js';

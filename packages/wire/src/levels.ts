@@ -6,7 +6,7 @@ import { KINDS_BY_NUMBER } from './command-kinds.js';
  * contain. A cluster moves to the next level once all its servers support it, and never moves back.
  *
  * - Level 0 (0.1.0): all commands up to kind 22, and snapshot format 3. Also raiseLevel, planLevel
- *   and nameHistory, which release 0.1 treats as empty writes.
+ *   and nameHistory, which leave the digest of this level unchanged.
  * - Level 1 (0.2.0): limits and the cluster UUID as part of the state, setLimits, and snapshot
  *   format 4.
  * - Level 2 (0.2.0): the `as` prefix, and the caller of each client id as part of the state.
@@ -34,8 +34,8 @@ export const LEVEL_RELEASES: readonly string[] = [
 export const LEVEL_OF_CALLERS = 2;
 
 /**
- * From this feature level on, the members of a cluster may change. Earlier releases would ignore a
- * member list in the log, and count quorums by their configured members.
+ * From this feature level on, the members of a cluster may change. Below it, servers count quorums
+ * by their configured members.
  */
 export const LEVEL_OF_MEMBERS = 3;
 

@@ -49,8 +49,8 @@ export const WITH_PREVIOUS_DATA = 0x04;
 export const WITH_SNAPSHOT = 0x08;
 export const HAS_FROM = 0x10;
 /**
- * This progress interval asks for snapshots without znodes. It is not a flag, because a server of
- * release 0.2 closes the stream at an unknown flag, but accepts this interval.
+ * This progress interval asks for snapshots without znodes. Clients and servers of 0.13 know no
+ * flag for that.
  */
 export const REPORT_GAPS_INTERVAL_MS = 10_001;
 

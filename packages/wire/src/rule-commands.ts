@@ -67,8 +67,8 @@ export interface NameHistoryCommand extends HistoryName {
 
 /**
  * A command that changes cluster-wide settings rather than data. These commands have no write id
- * and no session: release 0.1 treats them as malformed and would not store their results, so its
- * state would diverge.
+ * and no session: a stored result would change the digest of level 0, which they must leave
+ * unchanged.
  */
 export type RuleCommand = RaiseLevelCommand | SetLimitsCommand | PlanLevelCommand | NameHistoryCommand;
 

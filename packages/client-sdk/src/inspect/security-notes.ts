@@ -90,7 +90,7 @@ function tlsNotes(servers: readonly Server[]): Finding[] {
   return notes;
 }
 
-/** One note that lists all servers matching `isTrue`. Older releases report no security status. */
+/** One note that lists all servers matching `isTrue`. */
 function about(
   servers: readonly Server[],
   how: Note[1],

@@ -32,7 +32,7 @@ export interface SessionInfo {
   readonly silent: boolean;
   /**
    * Set for a lease, which is healthy until it expires. Only the server that granted it knows this,
-   * until it restarts, and only after release 0.11.
+   * until it restarts.
    */
   readonly isLease?: true;
 }

@@ -136,7 +136,7 @@ async function withToken(
  *
  * A cluster issues a token before it stores it, so a token above its own znode's mzxid was copied
  * from another cluster. Any token that was issued here after the copy replaces it. Two prefixes,
- * which older clients read as part of the number, keep that safe:
+ * which leave the stored text a number, keep that safe:
  *
  * - `+`: the token was not issued here, because the lock is elsewhere. No lower one replaces it.
  * - `0`: a copied token has been replaced, so the other cluster's holders are stale.

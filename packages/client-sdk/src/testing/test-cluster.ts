@@ -108,7 +108,7 @@ export class TestCluster {
   counter = 0;
   /** The member list of all servers, once it has changed. Default: all servers, with zxid 0. */
   list: TestMemberList | undefined;
-  /** What the data are of; empty: the servers name none, as those of release 0.1. */
+  /** The cluster UUID. Empty for data that has none yet. */
   history: Uint8Array = NONE;
   parentHistory: Uint8Array = NONE;
 

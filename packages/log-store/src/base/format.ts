@@ -11,7 +11,7 @@ export const FORMAT_VERSION = 1;
  * that earlier releases would misread, so that they refuse the directory.
  */
 export const FORMAT_MAX = 8;
-/** The format of a data directory that may contain member lists. Release 0.2 refuses it. */
+/** The format of a data directory that may contain member lists. */
 export const FORMAT_OF_MEMBERS = 4;
 
 /** Magic numbers: four letters each, read as a little-endian uint32. */

@@ -19,7 +19,7 @@ interface Holder {
   readonly pid: number;
   /** The process's start time in system units, or empty if unknown. It detects a reused PID. */
   readonly started: string;
-  /** The host name of the process's machine or container. Older releases do not write it. */
+  /** The host name of the process's machine or container. A stored file may lack it. */
   readonly host?: string | undefined;
 }
 
@@ -85,8 +85,9 @@ function closed(server: Server | undefined): Promise<void> {
 
 /**
  * Writes the lock file, which names this process as the holder. It fails if the existing file names
- * a live process and nothing better is known: either no socket lock works here, or the file is from
- * an older release that takes no socket lock on this platform.
+ * a live process and nothing better is known: either no socket lock works here, or the file has no
+ * `host`. Its writer may then hold no socket lock, and may have been left running during an
+ * upgrade.
  *
  * @param isOurs - True if a socket lock already excludes other processes of this release.
  */

@@ -5,7 +5,7 @@ import { NOTES_FILE } from '../base/format.js';
 
 /**
  * The metadata file has this first line, then one line for each entry (name, space, value), and
- * finally a checksum. Release 0.1 ignores the file.
+ * finally a checksum. A directory of 0.1 has no such file.
  */
 const HEAD = 'zkl history';
 const NAME = /^[a-z][a-z0-9-]*$/;

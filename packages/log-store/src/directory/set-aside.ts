@@ -9,8 +9,7 @@ import { createHardState, HARD_STATE_ZERO, readHardState } from './hard-state-fi
  *
  * First an instruction is written to the file `damage`, which invalidates all data at once. The
  * next start moves the files to the subdirectory that the instruction names, and removes the
- * instruction last. If that start is interrupted, the next one continues. Release 0.1 reads the
- * instruction as a damage marker, and so does not vote until a leader has repaired it.
+ * instruction last. If that start is interrupted, the next one continues.
  *
  * The instruction's prefix is part of the stored format: never reword it.
  */
@@ -56,7 +55,7 @@ export async function finishSettingAside(disk: Disk, directory: string): Promise
   };
   await disk.makeFolder(`${directory}/${aside}`);
   // Move the snapshots first, and then the log, oldest segment first. After a crash, the remaining
-  // log then continues from nothing, so an older release cannot mistake it for valid state.
+  // log then continues from nothing, so it cannot be mistaken for valid state.
   for (const name of names) if (snapshotZxidOf(name) !== undefined) await move(name);
   for (const name of names) if (sequenceOf(name) !== undefined) await move(name);
   if (names.includes(NOTES_FILE)) await move(NOTES_FILE);

@@ -18,10 +18,7 @@ export interface BackupHead {
   readonly level: number;
   readonly plan: LevelPlan;
   readonly clusterId: string;
-  /**
-   * The cluster UUID, as 32 hexadecimal digits. A cluster with servers of release 0.1 may have
-   * none.
-   */
+  /** The cluster UUID, as 32 hexadecimal digits. A backup of data of 0.1 may have none. */
   readonly history?: string | undefined;
   readonly parentHistory?: string | undefined;
   readonly serverId: number;

@@ -33,7 +33,7 @@ export async function searchFollowFiles(folder: string, files: FollowFiles, time
 async function addFrom(backup: FollowFile, folder: string, files: FollowFiles, search: TimeSearch): Promise<void> {
   const head = await readBackupHead(backup.path);
   if (!search.hasReached(backup.zxid)) {
-    // Before release 0.7, the time in a header stays ahead once a clock has been.
+    // In a backup below feature level 6, the header's time stays ahead once a clock has been.
     const moment = head.timeMs <= head.savedAtMs ? head : lastWriteIn(await withFrames(backup.path, decodeBackup));
     const { last } = search;
     if (last !== undefined && !sameZxid(last.zxid, moment.zxid)) {

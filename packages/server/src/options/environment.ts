@@ -57,7 +57,7 @@ export function pathVariable(key: string, name: string, environment: Environment
 
 function pathProblem(path: string): string | undefined {
   if (/^["']/.test(path)) return 'the path starts with a quote: write only the path, without quotes or a comment';
-  // Earlier releases take the comment for a part of the path, and may have stored their data there.
+  // A directory whose name includes the comment may already hold data, which must still open.
   if (/(?:^|\s)#/.test(path) && !hasFiles(path))
     return 'the path ends in a comment: move the comment to its own line. To use this very path, pass it as a flag';
   return undefined;

@@ -23,8 +23,8 @@ export function settleTls(tls: Given): TlsOptions {
 
 /**
  * The default of `tls.peers`. Without a `caFile`, a server cannot verify its peers. The default is
- * never `required`, because the previous release uses plaintext between servers in every mode, and
- * a rolling upgrade must work with unchanged options.
+ * never `required`, because peers of 0.13 default to `optional` too, and may use plaintext: a
+ * rolling upgrade must work with unchanged options.
  */
 function peersByDefault({ mode, caFile }: Given): TlsOptions['peers'] {
   if (caFile === undefined || mode === 'auto' || mode === 'off') return 'off';

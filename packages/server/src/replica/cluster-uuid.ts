@@ -16,8 +16,8 @@ export interface ClusterUuids {
 export const NO_CLUSTER_UUID: ClusterUuids = { id: undefined, parent: undefined };
 
 /**
- * Data written by release 0.1 has no UUID, so it could be another cluster's or a copy from before
- * the upgrade. A client that already knows a UUID must not be served from it.
+ * Data of 0.1 has no UUID, so it could be another cluster's or a copy from before the upgrade. A
+ * client that already knows a UUID must not be served from it.
  */
 const UUID_UNKNOWN = rejected('NOT_SYNCED', {
   message:

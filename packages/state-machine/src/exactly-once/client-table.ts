@@ -51,7 +51,7 @@ export class ClientTable {
   readonly #hasher = new WordHasher();
   /**
    * The caller that owns each client id, by its row in the client table. A client without an owner
-   * adds the same to the state's hash as in earlier releases.
+   * adds no owner to the state's hash, so that a replayed log gives the stored digests.
    */
   readonly #owners = new Map<number, Owner>();
   readonly #seed: number;

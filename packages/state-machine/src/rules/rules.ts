@@ -52,9 +52,8 @@ export type RecalledRules = Partial<Omit<ClusterRules, 'level'>>;
 type ChangingLimits = { -readonly [K in keyof StateLimits]: StateLimits[K] };
 
 /**
- * Holds the cluster's rules as part of the state. Release 0.1 does not know them, so at level 0
- * they are left out of digests and snapshots, and each server derives them from its log and its
- * options.
+ * Holds the cluster's rules as part of the state. The digests and snapshots of level 0 have no
+ * place for them, so at that level each server derives them from its log and its options.
  */
 export class Rules {
   /** The current limits. Do not cache the values, because a write may change them. */

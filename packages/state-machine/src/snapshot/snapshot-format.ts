@@ -31,7 +31,7 @@ import type { StateLimits } from '../limits.js';
  * end       1 byte RECORD_END
  * ```
  *
- * A cluster at feature level 0 writes format 3, which release 0.1 reads. Later levels use format 4.
+ * A cluster at feature level 0 writes format 3. Later levels use format 4.
  */
 export const MAGIC = 0x736c_6b7a; // "zkls"
 export const FORMAT_LEVEL_0 = 3;

@@ -73,7 +73,7 @@ class TtlPut implements WriteSteps {
   after(reply: Reply, options: () => CallOptions | undefined): Promise<void> | undefined {
     if (reply.kind === 'created' && !reply.created) return this.#onExisting(toStat(reply.stat), options);
     if (reply.kind === 'transaction' && reply.branch === 'else') this.command = this.#create('create');
-    // Only a missing parent needs the command that servers before release 0.3 lack.
+    // `createWithParents` needs a feature level, so only a missing parent uses it.
     else if (reply.kind === 'error' && reply.code === 'NO_NODE' && this.command.kind === 'create')
       this.command = this.#create('createWithParents');
     else return undefined;

@@ -21,7 +21,7 @@ export interface Question<I extends DescMessage, O extends DescMessage, T> {
   /** Default: `data`. */
   readonly traffic?: Traffic;
   readonly method: UnaryMethod<I, O>;
-  /** Servers of earlier releases do not support the method. Default: false. */
+  /** A server that lacks the method is reported as too old. Default: false. */
   readonly isNew?: boolean;
   /**
    * The request changes the cluster, so an error must say whether it may have taken effect. With

@@ -1,6 +1,6 @@
 /**
- * What a server reports about itself and its cluster UUID (`history`). Fields that older releases
- * omit are left out of comparisons.
+ * What a server reports about itself and its cluster UUID (`history`). Absent fields are left out
+ * of comparisons.
  */
 export interface ToldHistory {
   readonly history?: Uint8Array;
@@ -29,7 +29,8 @@ export function isSameHistory(known: KnownHistory, told: ToldHistory, toldId?: n
   if (known.history.byteLength > 0 && history !== undefined && history.byteLength > 0) {
     return isSame(known.history, history);
   }
-  // Servers of release 0.1 have no cluster UUID, so compare the cluster id and the members.
+  // Data of 0.1 has no cluster UUID until a leader assigns one, so compare the cluster id and the
+  // members.
   if (known.clusterId === '' || clusterId === '') return undefined;
   if (known.clusterId !== clusterId) return false;
   return toldId === undefined || (serverId === toldId && hasCommonMember(known, told));

@@ -38,7 +38,7 @@ export class StreamWatches {
   /** The number of registrations per key. If all keys differ, there is nothing to merge. */
   readonly #keys = new Map<string, number>();
   #nextId = 1;
-  /** The last reading of the server's clock; 0 before release 0.7, which hides any lag. */
+  /** The last reading of the server's clock, or 0 before the first. */
   #clockMs = 0;
   /** The latest `performance.now()` time at which the server can have taken that reading. */
   #clockAtMs = 0;

@@ -31,7 +31,7 @@ export function witnessOfLeader(statuses: readonly ServerStatus[]): ServerStatus
 
 export function memberStateOf(member: MemberFacts, leaderId: number): MemberState {
   const { status, absence, health, role } = member;
-  // A leader that is busy or of an earlier release sends no status, but its followers name it.
+  // A busy leader sends no status, but its followers name it.
   if (member.serverId === leaderId && leaderId !== 0) return 'leader';
   if (absence === 'unreachable') return 'unreachable';
   if (status?.role === 'looking' || (status !== undefined && leaderId === 0)) return 'looking';

@@ -15,9 +15,8 @@ import { Work, type Ownership } from '../../engine/work/work.js';
 import { INTERNAL_CALL } from '../../base/internal-call.js';
 
 /**
- * How many locks a worker requests at a time. The watches on a lock start at the zxid of its
- * request, and servers before 0.3 replay all later changes for each of them. Requesting thousands
- * of locks at once would take quadratic time there.
+ * How many locks a worker requests at a time. Thousands of requests at once would delay the
+ * client's other calls, which share their stream.
  */
 const REQUESTS_MAX = 32;
 /** After this many failures in a row, a worker asks to be relieved of a partition. */

@@ -17,7 +17,7 @@ const formats = new BoundedCache<Record<'local' | 'weekday', Intl.DateTimeFormat
 
 /**
  * Rejects EventBridge's format, whose six fields begin with the minute. Only new calls are checked:
- * such an expression of an older instance or in a record must still be planned.
+ * such an expression in a stored registration or record must still be planned.
  *
  * @throws {@link BadArgumentsError}
  */

@@ -28,8 +28,8 @@ export function joinCron(fields: CronFields): string {
 }
 
 /**
- * Rewrites steps from a start, such as `5/15`, as ranges. Every instance of a job must parse the
- * expression of the newest one, and release 0.6 rejects such steps.
+ * Rewrites steps from a start, such as `5/15`, as ranges. Stored registrations and job records have
+ * this form, so another spelling would count as a changed expression.
  */
 export function withExplicitRanges(cron: string): string {
   if (!/\w\//.test(cron)) return cron;

@@ -38,7 +38,10 @@ export interface JobInstance extends Expression {
   readonly stat: Stat;
   /** For how long the job was missing from the instance's list. */
   readonly offMs?: number;
-  /** For how long it has been in the list at this registration. 0.8 stores it only with `offMs`. */
+  /**
+   * For how long it has been in the list at this registration. Data of 0.8 has it only with
+   * `offMs`.
+   */
   readonly onMs?: number;
   /** The start and end of earlier absences, in milliseconds before the last one ended. */
   readonly earlier?: readonly (readonly [number, number])[];
@@ -139,7 +142,7 @@ export async function readJob(
   };
 }
 
-/** Release 0.6 stored no data in the znode `paused`. */
+/** In data of 0.6, the znode `paused` is empty. */
 export function startOfPause(data: Uint8Array | null, { ctime }: Stat): number {
   const { from } = parseObject(decodeText(data));
   return typeof from === 'number' ? from : ctime;

@@ -154,7 +154,7 @@ export function isInterrupted(run: OpenRun | undefined): run is OpenRun {
   return run?.error === STOPPED;
 }
 
-/** An instance of 0.6 that repeats an earlier time stores that as the last success. */
+/** A job record of 0.6 may have a repeated earlier time as its last success. */
 function withLatestSuccess(record: JobRecord): JobRecord {
   const successes = record.runs.filter((run) => run.outcome === 'succeeded' && run.scheduledAt <= record.plannedAt!);
   if (successes.at(-1)?.isRetry !== true) return record;

@@ -113,7 +113,7 @@ export class Schedules {
       const { mzxid, cversion } = znodes.stat;
       const stored = parseRecord(znodes.text, jobPath(this.path, name)) ?? newRecord({ cron: '', timeZone: '' });
       const record = reopen(stored, znodes, request);
-      // The open run is in the record, and not in a child, so that instances of 0.6 run it too.
+      // The open run is in the record, where the instances look for the next attempt.
       const { branch } = await this.#command(name, asStep(call), (steps, path) => {
         steps.when(path, { mzxid }).when(path, { cversion });
         return record === stored ? steps : steps.set(path, JSON.stringify(record));

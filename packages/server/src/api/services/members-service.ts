@@ -69,7 +69,7 @@ export function listMembers({ options, replica, ownPort }: MembersServiceDepende
   const { selfId, committedList: list } = membership;
   const { status } = node;
   if (view.barred !== undefined) throw toConnectError(view.barred, view.leaderId);
-  // Clients replace their endpoints with this list, and those of release 0.2 cannot check its age.
+  // Clients replace their endpoints with this list, so it must not be outdated.
   if (list.members.length === 0 || (identity.isListBehind && !status.caughtUp))
     throw toConnectError(LIST_UNKNOWN, view.leaderId);
   const counting = replica.members.reports.healthyIds;

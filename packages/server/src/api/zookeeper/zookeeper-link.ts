@@ -285,7 +285,8 @@ export class ZooKeeperLink implements Link {
       },
       goodbye: (failure = rejected('CONNECTION_LOSS')) => {
         if (this.#isAuthenticating) return;
-        // Servers of release 0.3 would let a revoked client resume the session as `anyone`.
+        // End a revoked caller's session now, so that its ephemeral znodes do not wait for the
+        // timeout.
         if (permit?.isRevoked === true && permit.identity.by === 'token') this.#dependencies.endSession(session);
         this.#fail(failure);
       },

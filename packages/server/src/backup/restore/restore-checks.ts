@@ -103,7 +103,7 @@ export function warningsOf(
     );
   }
   if (sourceLevel < LEVEL_OF_MEMBERS && level >= LEVEL_OF_MEMBERS) {
-    warnings.push(`The feature level rose from ${sourceLevel} to ${level}. All servers must run release 0.3 or later.`);
+    warnings.push(`The feature level rose from ${sourceLevel} to ${level}.`);
   }
   if (found.unreached.length > 0) {
     warnings.push(

@@ -10,9 +10,8 @@ export const ID_IN_USE: Failure = badArguments(
 
 /**
  * The prefix of a caller's entries. The caller is recorded here and not in the lease's secret,
- * because servers of release 0.5 must derive the same secret. The form is that of Curator's mutex,
- * which all earlier releases recognize as a lock. Listings tell the two apart by the version of
- * the UUID.
+ * because the secrets of stored leases were derived without it. The form is that of Curator's
+ * mutex, which clients recognize as a lock. Listings tell the two apart by the version of the UUID.
  *
  * @param caller - Empty on a server without a policy.
  */

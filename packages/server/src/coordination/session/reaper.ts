@@ -7,14 +7,12 @@
  *
  * - A child is created just before the deletion: the container is not empty, and is kept.
  * - A user writes to an implicit container just before the deletion: it is persistent, and is kept.
- * - A child is created just after it: the client gets `NO_NODE`. The SDK's recipes, including those
- *   of release 0.1, then recreate the parent znode.
+ * - A child is created just after it: the client gets `NO_NODE`. The SDK's recipes then recreate
+ *   the parent znode.
  * - A child is created and deleted in between: the container is deleted although it was empty only
  *   briefly. That is allowed, because the delay is only an optimization.
  * - The leader changes: every server tracks the ages of writes, so the new leader continues the
  *   countdown. A restarted server knows no ages, and waits for the full delay again.
- * - A leader of release 0.1 deletes empty containers immediately. The delay saves writes but is not
- *   guaranteed, so nothing may depend on an empty container still existing.
  *
  * A container in constant use would never be deleted, so its sequence numbers would eventually run
  * out and break a queue's order. Once it has used half of them, it is deleted as soon as it is

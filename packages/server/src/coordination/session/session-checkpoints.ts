@@ -25,8 +25,8 @@ export interface PreviousTerm {
 const FIRST_TICKS = 4;
 const SESSIONS_PER_WRITE_MAX = 4_096;
 /**
- * Logged values up to this one are silence counts, and this one stands for half the timeout. They
- * need no feature level, because release 0.4 does not shorten a timeout by less than 25 ms.
+ * Logged values up to this one are silence counts, and this one stands for half the timeout. Higher
+ * values are idle times in milliseconds. Stored logs use both ranges, so this cannot change.
  */
 const SILENCE_COUNT_MAX = 24;
 

@@ -59,8 +59,8 @@ export interface HandshakeInfo {
   readonly candidate: string | undefined;
   readonly epochs: readonly EpochMark[];
   /**
-   * Recent digests of the sender's state, oldest first. Empty if the sender runs release 0.2 or is
-   * prepared for feature level 1.
+   * Recent digests of the sender's state, oldest first. Empty if the sender is prepared for feature
+   * level 1.
    */
   readonly digests: readonly StatePoint[];
   readonly dataIncarnation: string;
@@ -79,7 +79,7 @@ export interface HandshakeInfo {
    * From that level on, limits are part of the replicated state.
    */
   readonly limits: SharedLimits;
-  /** How the sender treats clients: see `Protections`. Undefined before release 0.4. */
+  /** How the sender treats clients: see `Protections`. Undefined if it is no replica. */
   readonly protections?: string | undefined;
   /** The UUID of a cluster that was restored from the sender's, if the sender knows of one. */
   readonly supersededBy?: string | undefined;

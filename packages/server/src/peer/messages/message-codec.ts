@@ -57,7 +57,7 @@ function encodeFields(writer: FrameWriter, message: Exclude<Message, { kind: 'ap
     writer.u8(STANDINGS.indexOf(message.standing));
     return;
   }
-  // Release 0.2 rejects a `leaving` frame with a successor, so the field is omitted if it is unset.
+  // A `leaving` frame without a successor omits the field, as peers of 0.13 expect.
   const successor = message.kind === 'leaving' ? message.successor : undefined;
   writer.open(FRAME[message.kind], FIELD_BYTES[message.kind] + (successor === undefined ? 0 : 2));
   writer.u53(message.attempt);

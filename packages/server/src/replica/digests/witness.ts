@@ -8,8 +8,8 @@ const WITNESS_NOTE = 'witness';
  * is. A state from another server's snapshot is not, because it repeats that server's faults. It
  * becomes one when a leader confirms its digest. A state built from the log alone is always one.
  *
- * A snapshot of unknown origin is no witness either: one from a restore or an older release, or one
- * next to unreadable metadata.
+ * A snapshot of unknown origin is no witness either: one from a restore, one whose origin was not
+ * stored, or one next to unreadable metadata.
  */
 export class Witness {
   readonly #store: Pick<LogStore, 'note' | 'notes'>;

@@ -8,7 +8,7 @@ const LEVEL_MARKER_AT = LEVEL_AT - LEVEL_MARKER.byteLength;
 /**
  * The UUID of a cluster that is being bootstrapped: 10 random bytes, a marker, and the highest
  * feature level that its servers support. The level is part of the UUID because every server must
- * know it, and release 0.2 rejects a first write that has an additional field.
+ * know it, and the stored first write has no other field.
  */
 export function newClusterUuid(levelMax: number): Uint8Array {
   return Uint8Array.of(...randomId(LEVEL_MARKER_AT), ...LEVEL_MARKER, levelMax);

@@ -211,8 +211,7 @@ export type StatusResponse = Message<"zkl.v1.StatusResponse"> & {
 
   /**
    * The earliest `ctime` or `mtime` that the next write can get, in milliseconds since the Unix
-   * epoch. 0 from feature level 6 on, where a write gets the leader's clock as it is, and before
-   * release 0.7.
+   * epoch. 0 from feature level 6 on, where a write gets the leader's clock as it is.
    *
    * @generated from field: double write_time_min_ms = 28;
    */
@@ -957,8 +956,6 @@ export const RoleSchema: GenEnum<Role> = /*@__PURE__*/
  */
 export const MemberRole = {
   /**
-   * The responding server is of release 0.2 or earlier, in which every member is a voter.
-   *
    * @generated from enum value: MEMBER_ROLE_UNSPECIFIED = 0;
    */
   UNSPECIFIED: 0,

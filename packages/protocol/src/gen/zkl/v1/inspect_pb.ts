@@ -308,8 +308,8 @@ export type Diagnostics = Message<"zkl.v1.Diagnostics"> & {
   watchLag?: WatchLag | undefined;
 
   /**
-   * Why the next start would not find the server's data, or empty if it would. Absent up to release
-   * 0.12, and if the directory could not be read in time.
+   * Why the next start would not find the server's data, or empty if it would. Absent if the
+   * directory could not be read in time.
    *
    * @generated from field: optional string directory_fault = 15;
    */
@@ -1639,8 +1639,7 @@ export type ListChangesRequest = Message<"zkl.v1.ListChangesRequest"> & {
 
   /**
    * Also lists older changes, which the server keeps only for persistent znodes. Of other znodes it
-   * keeps the deletion, if that of a persistent znode was in the same write or below them. Servers
-   * of release 0.11 ignore it.
+   * keeps the deletion, if that of a persistent znode was in the same write or below them.
    *
    * @generated from field: bool with_archive = 4;
    */

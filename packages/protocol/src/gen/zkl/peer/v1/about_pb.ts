@@ -231,7 +231,7 @@ export type About = Message<"zkl.peer.v1.About"> & {
 
   /**
    * How the sender treats clients: one byte each for its policy, TLS and client certificates. 0 is
-   * off, 1 optional and 2 required. Empty before release 0.4.
+   * off, 1 optional and 2 required.
    *
    * @generated from field: bytes protections = 40;
    */

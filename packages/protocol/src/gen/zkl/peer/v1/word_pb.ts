@@ -314,8 +314,6 @@ export type QueryResponse = Message<"zkl.peer.v1.QueryResponse"> & {
   sessions: SessionInfo[];
 
   /**
-   * Absent from release 0.3, which ignores that part of the query.
-   *
    * @generated from field: zkl.v1.ServerClients clients = 4;
    */
   clients?: ServerClients | undefined;
