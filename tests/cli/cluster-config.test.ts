@@ -35,7 +35,7 @@ test('a cluster of which only a majority has started keeps its data, but not the
   const abort = new AbortController();
   const starting = startProcessCluster({
     folder: folder.path,
-    configFile: await configWith(folder.path, '{}'),
+    configFile: await configWith(folder.path, 'logLevel: info'),
     tls: true,
     policy: true,
     // Server 3 runs, but cannot connect to the others.

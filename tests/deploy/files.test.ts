@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { loadOptions } from '@zkl/server';
 import { expect, it } from 'vitest';
 import { parse } from 'yaml';
+import { checkVariables } from '../../packages/server/src/options/environment.js';
 import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import { find, parseManifests, type Manifest } from './manifests.js';
 import { mistakesIn } from './schema-mistakes.js';
@@ -106,8 +107,8 @@ it.each([
   'docs/operating/deploy.md',
 ])('each ZKL_ variable in %s is known', (path) => {
   const names = [...readSource(path).match(/ZKL_\w+/g)!, 'ZKL_MISSPELT'];
-  const environment = Object.fromEntries(names.map((name) => [name, '']));
-  expect(loadOptions({ flags: new Map(), environment, file: undefined }).unknownVariables).toEqual(['ZKL_MISSPELT']);
+  const environment = Object.fromEntries(names.map((name) => [name, '1']));
+  expect(checkVariables(environment)).toEqual(['ZKL_MISSPELT']);
 });
 
 it('the systemd options are valid, and list the same machines as the backup and the certificate', () => {

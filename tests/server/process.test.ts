@@ -251,13 +251,13 @@ describe('zkl-server config', () => {
   it('`config check` prints the warnings that a start would log', async () => {
     await using cleanup = new Cleanup();
     const file = join(await temporaryDirectory(cleanup), 'zkl.yaml');
-    await writeFile(file, '# nothing\n');
+    await writeFile(file, 'logLevel: info\n');
     const args = ['config', 'check', '--config', file, '--data-dir', '~/data', '--host', '*'];
     const { code, stderr } = await endOf(
-      new ServerProcess(cleanup, [process.execPath, ...NODE_ARGS, ...args], { ZKL_PROT: '1' }),
+      new ServerProcess(cleanup, [process.execPath, ...NODE_ARGS, ...args], { ZKL_TYPO: '1' }),
     );
     expect(code).toBe(0);
-    for (const words of ['ZKL_PROT', `${file} contains no options`, 'expands "~"', 'has full access']) {
+    for (const words of ['ZKL_TYPO', 'expands "~"', 'has full access']) {
       expect(stderr).toContain(words);
     }
   });

@@ -39,7 +39,7 @@ describe.each(releases)('the data directory of a server of release %s', (release
     await using cleanup = new Cleanup();
     const dataFolder = await temporaryDirectory(cleanup);
     await cp(join(packages, 'log-store/testdata/releases', release, 'data'), dataFolder, { recursive: true });
-    const { server } = await startServer(cleanup, { clusterId: 'recorded', serverId: 1, dataFolder }, 0);
+    const { server } = await startServer(cleanup, { clusterId: 'recorded', dataFolder }, 0);
     const client = createClient({ endpoints: [`127.0.0.1:${server.address.port}`] });
     cleanup.add(() => client.close());
     const found = new Map<string, unknown>();

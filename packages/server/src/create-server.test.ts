@@ -188,7 +188,7 @@ describe('a server that cannot start', () => {
   });
 
   it.each([
-    ['another server', { serverId: 2 }],
+    ['another server', { serverId: 2, members: { 2: '127.0.0.1:0' } }],
     ['another cluster', { clusterId: 'other' }],
   ])('leaves a data folder alone that belongs to %s', { tags: 'slow' }, async (_name, other) => {
     await (await start()).stop();

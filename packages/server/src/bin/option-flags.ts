@@ -67,9 +67,8 @@ export function loadProcessOptions(command: Command): LoadedOptions {
  */
 export function loadOptionsAndWarn(command: Command): LoadedOptions {
   const loaded = loadProcessOptions(command);
-  const { options, unknownVariables, emptyFile } = loaded;
+  const { options, unknownVariables } = loaded;
   for (const variable of unknownVariables) printWarning(`${variable} in the environment is not an option`);
-  if (emptyFile !== undefined) printWarning(`the configuration file ${emptyFile} contains no options`);
   for (const { key, warning } of optionWarnings(options)) printWarning(`${key}: ${warning}`);
   return loaded;
 }

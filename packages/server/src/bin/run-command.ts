@@ -24,19 +24,13 @@ export function addRunCommand(program: Command): void {
 }
 
 /** Runs the server until a signal or a fatal error stops it, and then exits the process. */
-async function run({ options, unknownVariables, emptyFile }: LoadedOptions): Promise<void> {
+async function run({ options, unknownVariables }: LoadedOptions): Promise<void> {
   noteUnreadInput();
   const log = createProcessLogger({ level: options.logLevel, format: options.logFormat });
   for (const variable of unknownVariables) {
     log.logger.warn(
       { event: 'unknown_variable', variable },
       `${variable} in the environment is not an option; see zkl-server run --help`,
-    );
-  }
-  if (emptyFile !== undefined) {
-    log.logger.warn(
-      { event: 'config_empty', file: emptyFile },
-      `the configuration file ${emptyFile} contains no options: using the defaults. Without members, this server forms its own cluster: check whatever writes or mounts the file`,
     );
   }
   const exit = (code: number): never => {

@@ -18,7 +18,11 @@ type Values = Record<string, string>;
 
 function load({ flags = {}, environment = {}, yaml = {} }: Record<string, Values>): LoadedOptions {
   writeFileSync(file, JSON.stringify(yaml));
-  return loadOptions({ flags: new Map(Object.entries(flags)), environment, file });
+  return loadOptions({
+    flags: new Map(Object.entries(flags)),
+    environment,
+    file: Object.keys(yaml).length > 0 ? file : undefined,
+  });
 }
 
 describe('dataDir and dataFolder', () => {

@@ -17,7 +17,7 @@ afterEach(() => {
 });
 
 function load(environment: Values, inFile: object = {}, flags: Values = {}): LoadedOptions {
-  writeFileSync('zkl.yaml', JSON.stringify(inFile));
+  writeFileSync('zkl.yaml', JSON.stringify({ logLevel: 'warn', ...inFile }));
   const withFile = { ZKL_CONFIG: '"zkl.yaml"', ...environment };
   return loadOptions({ flags: new Map(Object.entries(flags)), environment: withFile, file: undefined });
 }
@@ -47,7 +47,7 @@ it('ZKL_POLICY_FILE sets a policy, but replaces none', () => {
 
 it('takes nothing from the variables of a client, or from the flags of a restore', () => {
   const names = ['CA_FILE', 'CERT_FILE', 'KEY_FILE', 'TOKEN_FILE', 'UNTIL', 'COPY', 'NO_WAIT'];
-  expect(load(Object.fromEntries(names.map((name) => [`ZKL_${name}`, 'true']))).origins.size).toBe(0);
+  expect(load(Object.fromEntries(names.map((name) => [`ZKL_${name}`, 'true']))).options).toEqual(load({}).options);
 });
 
 it.each(['ZKL_DATA_DIR', 'ZKL_DATA_FOLDER'])('refuses a comment in %s, unless that directory has data', (name) => {

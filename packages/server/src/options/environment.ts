@@ -1,6 +1,7 @@
 import { describeOptions, variableOf, type OptionDescription } from './describe-options.js';
 import { hasFiles } from './existing-path.js';
-import { OptionError } from './option-error.js';
+import { OptionError, type OptionProblem } from './option-error.js';
+import { similarName } from './similar-name.js';
 
 /** Environment variables, as in `process.env`. */
 export type Environment = Readonly<Record<string, string | undefined>>;
@@ -8,10 +9,8 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 /** A second name for ZKL_AUTH_POLICY_FILE. Ignoring it would leave the server open to everyone. */
 export const POLICY_VARIABLE = 'ZKL_POLICY_FILE';
 
-/** `ZKL_` variables whose names follow from no option. All but the first two belong to clients. */
-const OTHER_VARIABLES: readonly string[] = [
-  POLICY_VARIABLE,
-  'ZKL_CONFIG',
+/** The variables of the client and of `zkl`, which may share a server's environment. */
+const CLIENT_VARIABLES: readonly string[] = [
   'ZKL_ENDPOINTS',
   'ZKL_HISTORY',
   'ZKL_SERVER_PROGRAM',
@@ -27,6 +26,8 @@ const OTHER_VARIABLES: readonly string[] = [
  * such as ZKL_SERVICE_HOST and ZKL_PORT=tcp://10.96.3.7:7001. They must not be read as options.
  */
 const SERVICE_VARIABLE = /^ZKL_(?:\w+_)?(?:SERVICE_HOST|SERVICE_PORT(?:_\w+)?|PORT_\d+_(?:TCP|UDP|SCTP)(?:_\w+)?)$/;
+/** A Docker link also copies the other container's name and its variables. */
+const LINK_VARIABLE = /^ZKL_(?:\w+_)?(?:ENV_\w+=|NAME=\/)/;
 const SERVICE_ADDRESS = /^(?:tcp|udp|sctp):\/\//;
 
 /**
@@ -64,14 +65,27 @@ function pathProblem(path: string): string | undefined {
 }
 
 /**
- * Returns the `ZKL_` variables that match no option, so that the server can warn about them. Unlike
- * an unknown flag, such a variable is not an error: it may be meant for another program.
+ * Returns the `ZKL_` variables that resemble no option, and so may be meant for another program.
+ * Throws an OptionError for those that resemble one, because the server would run without it.
  */
-export function unknownVariables(environment: Environment): string[] {
-  const known = new Set([...describeOptions().map(({ key }) => variableOf(key)), ...OTHER_VARIABLES]);
-  return Object.entries(environment)
-    .filter(([name, value]) => name.startsWith('ZKL_') && !known.has(name) && !isServiceVariable(name, value ?? ''))
+export function checkVariables(environment: Environment): string[] {
+  const options = [...describeOptions().map(({ key }) => variableOf(key)), POLICY_VARIABLE, 'ZKL_CONFIG'];
+  const known = new Set([...options, ...CLIENT_VARIABLES]);
+  const unknown = Object.entries(environment)
+    .filter(([name, value = '']) => name.startsWith('ZKL_') && !known.has(name) && !isIgnored(name, value))
     .map(([name]) => name);
+  const problems = unknown.flatMap((key): OptionProblem[] => {
+    const meant = similarName(key, options);
+    if (meant === undefined) return [];
+    const problem = `there is no such option. Did you mean ${meant}? Correct the variable, or remove it from the server's environment`;
+    return [{ key, value: undefined, problem, allowed: undefined, origin: undefined }];
+  });
+  if (problems.length > 0) throw new OptionError(problems);
+  return unknown;
+}
+
+function isIgnored(name: string, value: string): boolean {
+  return value.trim() === '' || isServiceVariable(name, value) || LINK_VARIABLE.test(`${name}=${value}`);
 }
 
 function isServiceVariable(name: string, value: string): boolean {

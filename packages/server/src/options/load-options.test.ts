@@ -21,9 +21,45 @@ function fileOf(name: string, content: string | Uint8Array): string {
 const none = { flags: new Map<string, string | boolean>(), environment: {}, file: undefined };
 
 describe('loadOptions', () => {
-  it('tells variables that are misspelt', () => {
-    const environment = { ZKL_PROT: '7002', ZKL_PORT: '0', ZKL_ENDPOINTS: 'a:1', ZKL: '1', PATH: '/bin' };
-    expect(loadOptions({ ...none, environment }).unknownVariables).toEqual(['ZKL_PROT']);
+  it.each([
+    ['ZKL_PROT', 'ZKL_PORT'],
+    ['ZKL_MEMBER', 'ZKL_MEMBERS'],
+    ['ZKL_MEMBBERS', 'ZKL_MEMBERS'],
+    ['ZKL_members', 'ZKL_MEMBERS'],
+    ['ZKL_DATADIR', 'ZKL_DATA_DIR'],
+    ['ZKL_PEER_SEKRIT', 'ZKL_PEER_SECRET'],
+    ['ZKL_CLUSTER_MEMBERS', 'ZKL_MEMBERS'],
+    ['ZKL_AUTH_POLICY', 'ZKL_AUTH_POLICY_FILE'],
+    ['ZKL_VALUE_BYTES_MAX', 'ZKL_LIMITS_VALUE_BYTES_MAX'],
+    ['ZKL_CONFIG_FILE', 'ZKL_CONFIG'],
+  ])('refuses the variable %s without showing its value, and suggests %s', (name, meant) => {
+    const load = () => loadOptions({ ...none, environment: { [name]: 'secret' } });
+    expect(load).toThrow(new RegExp(`^${name}: there is no such option. Did you mean ${meant}\\?`));
+  });
+
+  it('starts with the variables of other programs, and with those that zkl gives a command', () => {
+    const own = 'ATTEMPT EVENT FENCING_TOKEN LAST_SUCCESS_AT PATH SCHEDULED_AT SEED VALUE VERSION ZXID';
+    const names = `${own} IMAGE ROOT`.split(' ').map((name) => `ZKL_${name}`);
+    const environment = Object.fromEntries([...names, 'ZKL_ENDPOINTS', 'ZKL', 'PORT'].map((name) => [name, '1']));
+    expect(loadOptions({ ...none, environment }).unknownVariables).toEqual(names);
+  });
+
+  it.each([
+    [{ ZKL_SERVER_ID: '1' }, /^serverId = 1 \(from ZKL_SERVER_ID\).*cluster of its own.*remove serverId$/],
+    [{ ZKL_SERVER_ID: '1', ZKL_MEMBERS: '', ZKL_JOIN: '' }, /^serverId = 1 .*cluster of its own/],
+    [{ ZKL_SERVER_ID: '2', ZKL_ADVERTISE: 'db2:7001' }, /cluster of its own.*set members to 2=db2:7001$/m],
+    [{ ZKL_SERVER_ID: '', ZKL_MEMBERS: ' ' }, /^members = "" \(from ZKL_MEMBERS\).*cluster of its own/],
+  ])('refuses to form a cluster of its own with %j', (environment, message) => {
+    expect(() => loadOptions({ ...none, environment })).toThrow(message);
+  });
+
+  it.each([
+    ['members', '2=127.0.0.1:7002'],
+    ['join', '127.0.0.1:7002'],
+  ])('accepts an id and an empty ZKL_MEMBERS if %s is set elsewhere', (key, value) => {
+    const environment = { ZKL_SERVER_ID: '2', ZKL_MEMBERS: '', ZKL_PEER_SECRET: 'x'.repeat(32) };
+    const file = fileOf('member.yaml', `${key}: ${value}`);
+    expect(loadOptions({ ...none, environment, file }).options.serverId).toBe(2);
   });
 
   it('takes each secret from a file, too', () => {
@@ -90,9 +126,15 @@ describe('loadOptions', () => {
       // Those for signed tokens go only with all others of their group.
       const given = option.key.startsWith('auth.jw')
         ? describeOptions().filter(({ key }) => key.startsWith('auth.'))
-        : describeOptions().filter(({ key }) => key === option.key || (option.key === 'join' && key === 'peerSecret'));
-      const fromFlag = loadOptions({ ...none, flags: new Map(given.map(({ key }) => [key, sample])) });
-      const environment = Object.fromEntries(given.map((one) => [one.environment, sample]));
+        : describeOptions().filter(
+            ({ key }) =>
+              key === option.key ||
+              (option.key === 'serverId' && key === 'members') ||
+              (option.key === 'join' && key === 'peerSecret'),
+          );
+      const textOf = (key: string) => (key === 'members' ? samples[key]! : sample);
+      const fromFlag = loadOptions({ ...none, flags: new Map(given.map(({ key }) => [key, textOf(key)])) });
+      const environment = Object.fromEntries(given.map((one) => [one.environment, textOf(one.key)]));
       const fromVariable = loadOptions({ ...none, environment });
       expect(fromVariable.options, option.key).toEqual(fromFlag.options);
       expect([...fromFlag.origins], option.key).toEqual(given.map(({ key, flag }) => [resolvedKey(key), flag]));
@@ -180,18 +222,19 @@ describe('loadOptions', () => {
       ZKL_CONFIG: '',
       ZKL_DATA_FOLDER: '',
       ZKL_METRICS: ' ',
-      ZKL_LIMITS_PROT: '7',
+      ZKL_MEMBER: '',
+      ZKL_NAME: '/app/zkl',
+      ZKL_ENV_HOST: 'db1',
+      ZKL_1_ENV_ZKL_PORT: '7001',
     };
     const { options, unknownVariables } = loadOptions({ ...none, environment });
     expect(options).toMatchObject({ port: 7001, dataFolder: './zkl-data', metrics: true });
-    expect(unknownVariables).toEqual(['ZKL_LIMITS_PROT']);
+    expect(unknownVariables).toEqual([]);
     expect(loadOptions({ ...none, environment: { ZKL_PORT: '7002\r' } }).options.port).toBe(7002);
   });
 
-  it('tells of a file that holds nothing', () => {
-    const file = fileOf('empty.yaml', '# port: 7002\n');
-    expect(loadOptions({ ...none, file })).toMatchObject({ emptyFile: file, options: { port: 7001 } });
-    expect(loadOptions(none).emptyFile).toBeUndefined();
+  it.each(['', '# port: 7002\n', '{}', 'null', 'limits:\n'])('refuses the file %j, which has no options', (text) => {
+    expect(() => loadOptions({ ...none, file: fileOf('empty.yaml', text) })).toThrow('empty.yaml: contains no options');
   });
 
   it('says that a file cannot be read', () => {

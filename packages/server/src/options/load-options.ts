@@ -1,7 +1,7 @@
 import { checkAliases, resolvedKey } from './aliases.js';
 import type { ServerOptionsInput } from './define-options.js';
 import { describeOptions, variableOf } from './describe-options.js';
-import { optionVariable, pathVariable, POLICY_VARIABLE, unknownVariables, type Environment } from './environment.js';
+import { checkVariables, optionVariable, pathVariable, POLICY_VARIABLE, type Environment } from './environment.js';
 import { OptionError } from './option-error.js';
 import { fromText } from './option-text.js';
 import { readOptionsFile } from './options-file.js';
@@ -23,16 +23,8 @@ export interface OptionSources {
 export interface LoadedOptions {
   readonly options: ServerOptions;
   readonly origins: OptionOrigins;
-  /**
-   * Environment variables that start with `ZKL_` but match no option: either misspelled or meant
-   * for another program.
-   */
+  /** Environment variables that start with `ZKL_`, but resemble no option. */
   readonly unknownVariables: readonly string[];
-  /**
-   * Path of the configuration file if it contains no options, for example because the script that
-   * generates it failed.
-   */
-  readonly emptyFile: string | undefined;
 }
 
 const POLICY_KEY = 'auth.policyFile';
@@ -48,6 +40,7 @@ interface Given {
  */
 export function loadOptions(sources: OptionSources): LoadedOptions {
   const { environment, flags } = sources;
+  const unknownVariables = checkVariables(environment);
   const file = sources.file ?? pathVariable('config', 'ZKL_CONFIG', environment);
   const entries = file === undefined ? [] : readOptionsFile(file);
   const fromFile = new Map<string, Given>(entries.map(([key, value]) => [key, { value, origin: file ?? '' }]));
@@ -66,13 +59,18 @@ export function loadOptions(sources: OptionSources): LoadedOptions {
   const given = mergeSources([fromFile, fromEnvironment, fromFlags]);
   if (!flagged.has(POLICY_KEY)) addPolicyVariable(given, environment);
   const options = resolveOptions(nest(given), originsOf(given));
+  if (!given.has('members') && options.join.length === 0) checkEmptyMembers(environment);
   const origins = new Map([...given].map(([key, { origin }]) => [resolvedKey(key), origin]));
-  return {
-    options,
-    origins,
-    unknownVariables: unknownVariables(environment),
-    emptyFile: entries.length === 0 ? file : undefined,
-  };
+  return { options, origins, unknownVariables };
+}
+
+/** A template that fails to fill in the members would make each server a cluster of its own. */
+function checkEmptyMembers(environment: Environment): void {
+  const [key, origin] = ['members', variableOf('members')];
+  if (environment[origin]?.trim() !== '') return;
+  const problem =
+    'the list is empty, so this server would form a cluster of its own. List the servers as 1=host:port,2=host:port,... For a single server, remove the variable';
+  throw new OptionError([{ key, value: '""', problem, allowed: undefined, origin }]);
 }
 
 /** The variable must not replace the policy that a server has used. */

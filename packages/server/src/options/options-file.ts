@@ -30,13 +30,18 @@ export function readOptionsFile(file: string): [string, unknown][] {
     if (hint !== '') throw fileError(file, `has a key that is not an option${hint}`);
     return [key, option === undefined ? value : asWritten(option, value, document, path)];
   };
-  return Object.entries(content).flatMap(([key, value]): [string, unknown][] => {
+  const entries = Object.entries(content).flatMap(([key, value]): [string, unknown][] => {
     if (!GROUPS.has(key)) return [entry([key], value)];
     // YAML parses a group as null if all of its lines are commented out.
     if (value === null) return [];
     if (!isRecord(value)) return [[key, value]];
     return Object.entries(value).map(([name, inner]) => entry([key, name], inner));
   });
+  if (entries.length > 0) return entries;
+  throw fileError(
+    file,
+    'contains no options: check whatever writes or mounts the file. To use the defaults, start without a file',
+  );
 }
 
 /**

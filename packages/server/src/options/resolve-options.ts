@@ -53,6 +53,8 @@ export function resolveOptions(
   const serverId = serverIdOf(result.data, input.serverId !== undefined, origins);
   const options = settle({ ...mergeAliases(result.data), serverId });
   const problems = contradictions(options, origins);
+  if (input.serverId !== undefined && input.members === undefined && options.join.length === 0)
+    problems.unshift(idWithoutMembers(options, origins));
   if (problems.length > 0) throw new OptionError(problems);
   return isJoining(options) ? { ...options, initialClusterState: 'existing' } : options;
 }
@@ -71,6 +73,16 @@ function serverIdOf(parsed: ParsedOptions, isGiven: boolean, origins: OptionOrig
   if (typeof found === 'number') return join.length > 0 ? 0 : found;
   const key = 'serverId';
   throw new OptionError([{ key, value: showValue(serverId), ...found, allowed: undefined, origin: origins.get(key) }]);
+}
+
+/**
+ * An id shows that the server is meant to be one of several. A member list in the data directory is
+ * no substitute for the option, because it is lost with the disk.
+ */
+function idWithoutMembers({ serverId, ownAddress }: ServerOptions, origins: OptionOrigins): OptionProblem {
+  const alone = serverId === 1 ? 'remove serverId' : `set members to ${serverId}=${formatAddress(ownAddress)}`;
+  const problem = `neither members nor join is set, so this server could form a cluster of its own. Set members to the cluster's initial servers, or join to running ones. Only if it is a single server, ${alone}`;
+  return { key: 'serverId', value: String(serverId), problem, allowed: undefined, origin: origins.get('serverId') };
 }
 
 function settle(parsed: ParsedOptions & { readonly serverId: ServerId }): ServerOptions {
