@@ -133,7 +133,7 @@ describe('saving a backup', () => {
     const startedS = Date.now() / 1_000;
     await saveBackup(client, file);
     expect(await sentAt()).toBeGreaterThanOrEqual(startedS);
-    expect(await verifyBackup(file)).toMatchObject([{ head: { level: 7 }, digest: guarded.server.status().digest }]);
+    expect(await verifyBackup(file)).toMatchObject([{ head: { level: 8 }, digest: guarded.server.status().digest }]);
     const narrowed = stallingStream(() => guarded.setPolicy(POLICY.replace('ops, path: /,', 'ops, path: /top,')));
     await expect(saveBackup(client, narrowed)).rejects.toThrow(/NO_AUTH.*needs read/);
     expect(guarded.events('backup_sent')).toMatchObject([{ caller: 'ops' }]);

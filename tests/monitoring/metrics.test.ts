@@ -120,7 +120,7 @@ describe('the metrics of a server', () => {
     const free = await valueOf(1, 'zkl_disk_free_bytes');
     expect(free).toBeGreaterThan(0);
     expect(await valueOf(1, 'zkl_disk_size_bytes')).toBeGreaterThan(free);
-    await until('level 7', async () => (await valueOf(1, 'zkl_level')) === 7);
+    await until('level 8', async () => (await valueOf(1, 'zkl_level')) === 8);
     const socket = connect(portOf(1), '127.0.0.1').end('no protocol of this port\n');
     cleanup.add(() => socket.destroy());
     await until(

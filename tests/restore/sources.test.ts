@@ -71,7 +71,7 @@ describe.concurrent('a restore', () => {
     },
   );
 
-  it('a restore from feature level 7 keeps the level and the ACLs, from a log and from a snapshot', async ({
+  it('a restore from feature level 8 keeps the level and the ACLs, from a log and from a snapshot', async ({
     expect,
   }) => {
     await using cleanup = new Cleanup();
@@ -84,8 +84,8 @@ describe.concurrent('a restore', () => {
     for (const dataFolder of [site.path('first'), site.path('second')]) {
       const backup = await site.backup(`${basename(dataFolder)}.zklb`);
       await site.stop();
-      expect(await site.restore(1, backup, { dataFolder })).toMatchObject({ level: 7 });
-      expect(await readFile(join(dataFolder, 'meta'), 'utf8')).toContain('format 8\n');
+      expect(await site.restore(1, backup, { dataFolder })).toMatchObject({ level: 8 });
+      expect(await readFile(join(dataFolder, 'meta'), 'utf8')).toContain('format 9\n');
       await site.serve([1], { dataFolder, zookeeper });
       const { client } = await openSession(cleanup, site.members[1]!);
       expect(await client.call(requests.getAcl('/kept'))).toMatchObject({ acl });

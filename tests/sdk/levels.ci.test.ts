@@ -26,15 +26,15 @@ describe('the feature level of a cluster', () => {
     await using cleanup = new Cleanup();
     const cluster = await startCluster(cleanup, 3, { timing: { upgradeDelayMs: NEVER_MS } });
     const client = clientOf(cleanup, cluster.servers.values());
-    const level = await until('level 7', async () => {
+    const level = await until('level 8', async () => {
       const found = await client.cluster.level();
-      return found.level === 7 && found;
+      return found.level === 8 && found;
     });
-    expect(level).toMatchObject({ levelMax: 7, plan: 'wait', risesInMs: undefined });
+    expect(level).toMatchObject({ levelMax: 8, plan: 'wait', risesInMs: undefined });
     expect(level.members.map(({ serverId, levelPrepared }) => [serverId, levelPrepared])).toEqual([
-      [1, 7],
-      [2, 7],
-      [3, 7],
+      [1, 8],
+      [2, 8],
+      [3, 8],
     ]);
     const large = new Uint8Array(2_000_000);
     await client.create('/a');
@@ -59,7 +59,7 @@ describe('the feature level of a cluster', () => {
     const client = cluster.client();
     // Depending on timing, this write is applied before the feature level rises.
     await client.create('/a', new Uint8Array(5_000));
-    await until('level 7', async () => (await client.cluster.level()).level === 7);
+    await until('level 8', async () => (await client.cluster.level()).level === 8);
     await cluster.servers.get(3)?.stop();
     await client.cluster.setLimits({ valueBytesMax: 6_000 });
     await client.create('/b', new Uint8Array(5_500));
@@ -92,7 +92,7 @@ describe('the feature level of a cluster created by release 0.1', () => {
     const next = clientOf(cleanup, [again.server]);
     await until('the plan', async () => (await next.cluster.level()).plan === 'hold');
     await next.cluster.planLevel('now');
-    await until('level 7', async () => (await next.cluster.level()).level === 7);
+    await until('level 8', async () => (await next.cluster.level()).level === 8);
     expect(await next.cluster.setLimits({ sessionsMax: 5 })).toMatchObject({ sessionsMax: 5 });
   });
 });

@@ -140,7 +140,7 @@ describe('openDataFolder', () => {
       });
     }
     const { crc32 } = await import('node:zlib');
-    const future = 'zkl data folder, format 9\ncluster orders\nserver 3\n';
+    const future = 'zkl data folder, format 10\ncluster orders\nserver 3\n';
     await writeFile(meta, `${future}check ${crc32(future).toString(16).padStart(8, '0')}\n`);
     expect(await refusal(directory, self)).toMatchObject({ code: 'FOLDER_FORMAT_UNKNOWN', exitCode: 2 });
     await rm(meta);

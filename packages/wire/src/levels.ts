@@ -18,6 +18,7 @@ import { KINDS_BY_NUMBER } from './command-kinds.js';
  *   incarnations in member lists. Also advanceSequence, and paths of more than 4,096 bytes.
  * - Level 6 (0.7.0): the state's time follows the leader's clock when that goes back.
  * - Level 7 (0.10.0): implicit containers.
+ * - Level 8 (0.14.0): no command yet.
  */
 export const LEVEL_RELEASES: readonly string[] = [
   '0.1.0',
@@ -28,6 +29,7 @@ export const LEVEL_RELEASES: readonly string[] = [
   '0.4.0',
   '0.7.0',
   '0.10.0',
+  '0.14.0',
 ];
 
 /** From this feature level on, a client id belongs to the caller that used it first. */

@@ -10,7 +10,7 @@ export const FORMAT_VERSION = 1;
  * The latest format that a data directory's `meta` may name. It is raised before anything is stored
  * that earlier releases would misread, so that they refuse the directory.
  */
-export const FORMAT_MAX = 8;
+export const FORMAT_MAX = 9;
 /** The format of a data directory that may contain member lists. */
 export const FORMAT_OF_MEMBERS = 4;
 

@@ -157,7 +157,7 @@ describe('the cluster settings from feature level 1 on', () => {
 
   it('replicated cluster settings throw StateMachineFault if the log raises the level beyond what this release supports', () => {
     const feeder = new Feeder();
-    expect(() => feeder.apply({ ...RAISE, level: 8 })).toThrow(StateMachineFault);
+    expect(() => feeder.apply({ ...RAISE, level: 9 })).toThrow(StateMachineFault);
   });
 
   it('replicated cluster settings are restored from a snapshot, whatever the options, even with values above a lowered limit', async () => {
