@@ -13,6 +13,8 @@ x-server: &server
     # Use the id of the member that has this container's host name.
     ZKL_SERVER_ID: hostname
     ZKL_INITIAL_CLUSTER_STATE: unanimous
+    # Open access: every client may do everything.
+    ZKL_REQUIRE_POLICY: 'false'
     ZKL_ADMIN_ADDRESS: 127.0.0.1:7070
     ZKL_PEER_SECRET: ${ZKL_PEER_SECRET:?set it to at least 16 random characters}
   healthcheck:

@@ -24,4 +24,3 @@ tls:
   keyFile: /etc/zkl/server.key
 auth:
   policyFile: /etc/zkl/policy.yaml
-requirePolicy: true

@@ -137,7 +137,8 @@ describe('zkl-server run', () => {
       const folder = await temporaryDirectory(cleanup);
       // This address is reserved for documentation: no machine has it, and listening on it sends
       // nothing.
-      const server = zklServer(cleanup, '--host', '203.0.113.7', '--port', '7001', '--data-folder', folder);
+      const flags = ['--host', '203.0.113.7', '--port', '7001', '--require-policy=false'];
+      const server = zklServer(cleanup, ...flags, '--data-folder', folder);
       expect(await server.event('waits_for_address')).toMatchObject({ level: 40, host: '203.0.113.7' });
       server.child.kill('SIGTERM');
       expect(await endOf(server)).toMatchObject({ code: 0, stderr: '' });
@@ -252,14 +253,28 @@ describe('zkl-server config', () => {
     await using cleanup = new Cleanup();
     const file = join(await temporaryDirectory(cleanup), 'zkl.yaml');
     await writeFile(file, 'logLevel: info\n');
-    const args = ['config', 'check', '--config', file, '--data-dir', '~/data', '--host', '*'];
+    const args = ['config', 'check', '--config', file, '--data-dir', '~/data'];
     const { code, stderr } = await endOf(
       new ServerProcess(cleanup, [process.execPath, ...NODE_ARGS, ...args], { ZKL_TYPO: '1' }),
     );
     expect(code).toBe(0);
-    for (const words of ['ZKL_TYPO', 'expands "~"', 'has full access']) {
+    for (const words of ['ZKL_TYPO', 'expands "~"']) {
       expect(stderr).toContain(words);
     }
+  });
+
+  it('beyond loopback, `config check` fails without a policy, and passes with each flag that it names', async () => {
+    await using cleanup = new Cleanup();
+    const policy = join(await temporaryDirectory(cleanup), 'policy.yaml');
+    await writeFile(policy, 'enforce: false\n');
+    const check = (...flags: string[]) => endOf(zklServer(cleanup, 'config', 'check', '--host', '*', ...flags));
+    const { code, stderr } = await check();
+    expect(code).toBe(2);
+    const flags = [...stderr.matchAll(/^.* (--.*)$/gm)].map(([, line]) => line!.replace('policy.yaml', policy));
+    expect(await Promise.all(flags.map((line) => check(...line.split(/ (.*)/, 2))))).toMatchObject([
+      { code: 0, stderr: expect.stringContaining('has full access') as string },
+      { code: 0, stderr: '' },
+    ]);
   });
 
   it('`config check` exits with 0 for valid options and with 2 for invalid ones', async () => {

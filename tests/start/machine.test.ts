@@ -32,7 +32,7 @@ it('a server listens on all addresses of a machine without IPv6', async ({ skip 
   const machine = ['unshare', '--map-root-user', '--net', 'python3', '-c', NO_IPV6];
   skip(!works([...machine, 'true']), 'it needs namespaces, seccomp and python3');
   await using cleanup = new Cleanup();
-  const command = [...machine, ...SERVER, '--data-folder', await temporaryDirectory(cleanup)];
+  const command = [...machine, ...SERVER, '--require-policy=false', '--data-folder', await temporaryDirectory(cleanup)];
   const server = new ServerProcess(cleanup, [...command, '--host', '*', '--admin-address', '[::]:7070']);
   expect((await server.event('admin_listening')).address).toBe('0.0.0.0:7070');
   expect((await server.event('serving')).address).toMatch(/^0\.0\.0\.0:/);

@@ -105,6 +105,7 @@ export class OwnNetwork {
       ZKL_SERVER_ID: 'hostname',
       ZKL_MEMBERS: [1, 2, 3].map((n) => `${n}=zkl-${n}.zkl.test:700${n}`).join(),
       ZKL_PEER_SECRET_FILE: join(this.#folder, 'secret'),
+      ZKL_REQUIRE_POLICY: 'false',
       ZKL_DATA_FOLDER: join(this.#folder, `${id}`),
       ZKL_ADMIN_ADDRESS: `*:707${id}`,
     });

@@ -61,5 +61,5 @@ export function beyondLoopback(clientAddress = '127.0.0.1'): TestServerOptions {
     const { port } = listener.address() as AddressInfo;
     return { address: { host: '127.0.0.1', port }, close: () => void listener.close() };
   };
-  return { host: '0.0.0.0', dependencies: { listen } };
+  return { host: '0.0.0.0', requirePolicy: false, dependencies: { listen } };
 }

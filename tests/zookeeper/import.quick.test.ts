@@ -21,7 +21,13 @@ it('an import that keeps the sessions does not wait, and warns about fencing tok
 it('an import refuses ACLs that unauthenticated clients could bypass, and changes nothing', async () => {
   await using cleanup = new Cleanup();
   // The import opens no listener, and probes no address because the port is 0.
-  const server = { host: '0.0.0.0', port: 0, limits, dataFolder: await temporaryDirectory(cleanup) };
+  const server = {
+    host: '0.0.0.0',
+    requirePolicy: false,
+    port: 0,
+    limits,
+    dataFolder: await temporaryDirectory(cleanup),
+  };
   await expect(runImport(server, await smallSource(cleanup))).rejects.toMatchObject({
     code: 'CONFIGURATION',
     message: expect.stringMatching(/"\/lock" has an ACL, but anyone can bypass it.*\n.*no data was changed/) as string,

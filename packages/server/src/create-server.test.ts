@@ -173,7 +173,7 @@ describe('a server that cannot start', () => {
   );
 
   it('names an address that is not of this machine', async () => {
-    expect(await codeOf(start({ host: '203.0.113.7', port: 7001 }))).toMatchObject({
+    expect(await codeOf(start({ host: '203.0.113.7', port: 7001, requirePolicy: false }))).toMatchObject({
       code: 'ADDRESS_NOT_AVAILABLE',
       exitCode: 2,
     });

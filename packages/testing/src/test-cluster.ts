@@ -354,6 +354,7 @@ export class TestCluster implements AsyncDisposable {
       logger: false,
       initialClusterState: 'always',
       insecurePeers: true,
+      requirePolicy: false,
       // No server can join without a secret.
       ...(given?.peerSecretFile === undefined && { peerSecret: 'the secret of a test cluster' }),
       // A server that listens beyond loopback rejects ACLs unless it has a policy.

@@ -48,11 +48,14 @@ it('the image builds without a network, and serves as its user on a read-only ro
     ...['--proc', '/proc', '--dev', '/dev', '--chdir', '/', '/usr/bin/env', '-i', ...Env],
     ...['setpriv', `--reuid=${user}`, `--regid=${group}`, '--clear-groups', '--inh-caps=-all', '--pdeathsig=KILL'],
   ];
+  const withoutPolicy = start([...within, ...Entrypoint]);
+  cleanup.add(() => withoutPolicy.child.kill('SIGKILL'));
+  expect(await withoutPolicy.ended).toBe(2);
   for (const command of [
     ['create', '/kept'],
     ['ls', '/'],
   ]) {
-    const server = start([...within, ...Entrypoint]);
+    const server = start([...within, ...Entrypoint, '--require-policy=false']);
     cleanup.add(() => server.child.kill('SIGKILL'));
     await expect.poll(server.log, PATIENTLY).toContain('"event":"serving"');
     expect(await run([...within, 'zkl', ...command])).toContain('kept');

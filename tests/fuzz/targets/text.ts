@@ -133,7 +133,7 @@ const optionsFile: FuzzTarget = {
     'limits: 5\n',
     'a: &a [x, x]\nb: &b [*a, *a]\nc: [*b, *b]\n',
     'timing: { tickMs: 25, constructor: 1 }\nlimits.valueBytesMax: 2000000\n',
-    'members: ["1=a:1", "2=b:2"]\ninsecurePeers: true\n',
+    'members: ["1=a:1", "2=b:2"]\ninsecurePeers: true\nrequirePolicy: false\n',
   ),
   inputBytesMax: 4_096,
   runs: 200,

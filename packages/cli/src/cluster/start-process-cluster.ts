@@ -22,7 +22,10 @@ export interface ProcessClusterOptions extends WaitingOptions {
   readonly size?: number | undefined;
   /** The directory for data, logs and `cluster.json`. It is created if necessary. */
   readonly folder: string;
-  /** The address that the servers listen on. Default `127.0.0.1`. */
+  /**
+   * The address that the servers listen on. Default `127.0.0.1`. Beyond loopback, they need
+   * `policy`, or `requirePolicy: false` in `configFile`.
+   */
   readonly host?: string | undefined;
   /**
    * Port of server 1; the others use the next ports. Default: the cluster's previous ports, or else

@@ -112,7 +112,7 @@ describe('loadOptions', () => {
       members: '1=127.0.0.1:7001',
       peerSecret: '0123456789abcdef',
       join: '127.0.0.1:7002,127.0.0.1:7003',
-      advertise: 'db4.example:7001',
+      advertise: '127.0.0.4:7001',
       host: '::1',
       'tls.peers': 'off',
       'tls.clientCertificates': 'none',

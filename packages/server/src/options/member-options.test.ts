@@ -4,7 +4,8 @@ import { printableOptions, resolveOptions, withServerId } from './resolve-option
 
 const peerSecret = '0123456789abcdef';
 const members = '1=db1.example:7001,2=db2.example:7001,3=db3.example:7001';
-const JOINING = { join: 'db1.example:7001', advertise: 'db4.example:7004', peerSecret };
+const auth = { policyFile: 'policy.yaml' };
+const JOINING = { join: 'db1.example:7001', advertise: 'db4.example:7004', peerSecret, auth };
 
 it('gives a joining server no id and no members, and never lets it bootstrap', () => {
   const options = resolveOptions(JOINING);
@@ -14,12 +15,14 @@ it('gives a joining server no id and no members, and never lets it bootstrap', (
 });
 
 it('finds its id in members by the advertised address, and joins if it is not there', () => {
-  const at = (advertise: string) => resolveOptions({ members, advertise, peerSecret });
+  const at = (advertise: string) => resolveOptions({ members, advertise, peerSecret, auth });
   expect(at('DB2.example:7001')).toMatchObject({ serverId: 2, isInitial: true, initialClusterState: 'auto' });
   const joining = at('db4.example:7001');
   expect(joining).toMatchObject({ serverId: 0, isInitial: false, initialClusterState: 'existing' });
   expect([withServerId(joining, 2).isInitial, withServerId(joining, 4).isInitial]).toEqual([true, false]);
-  expect(resolveOptions({ serverId: 'hostname', members, advertise: 'db4.example:7001', peerSecret }).serverId).toBe(0);
+  expect(
+    resolveOptions({ serverId: 'hostname', members, advertise: 'db4.example:7001', peerSecret, auth }).serverId,
+  ).toBe(0);
 });
 
 it.each<[ServerOptionsInput, boolean]>([

@@ -1,3 +1,4 @@
+import { isIP } from 'node:net';
 import { MEMBERS_MAX, SERVER_ID_MAX, type ServerId } from '@zkl/consensus';
 import { mayHoldSecret } from '@zkl/wire/internal';
 
@@ -113,5 +114,5 @@ export function idsOf(members: Members): ServerId[] {
 
 /** True for names and addresses that only this machine can reach. */
 export function isLoopback(host: string): boolean {
-  return host === 'localhost' || host === '::1' || /^127(?:\.\d{1,3}){3}$/.test(host);
+  return host === 'localhost' || host === '::1' || (host.startsWith('127.') && isIP(host) === 4);
 }

@@ -32,7 +32,12 @@ it('is taken by createServer, while programs go on reading serverId as a number'
 
 it('settles the id, and with it the port; or names where the word came from', () => {
   const load = (list: string): unknown => {
-    const environment = { ZKL_SERVER_ID: 'hostname', ZKL_MEMBERS: list, ZKL_INSECURE_PEERS: 'true' };
+    const environment = {
+      ZKL_SERVER_ID: 'hostname',
+      ZKL_MEMBERS: list,
+      ZKL_INSECURE_PEERS: 'true',
+      ZKL_REQUIRE_POLICY: 'false',
+    };
     return loadOptions({ flags: new Map(), environment, file: undefined }).options;
   };
   expect(load(`1=127.0.0.1:7001,2=${hostname()}.test:7002`)).toMatchObject({ serverId: 2, port: 7002 });

@@ -67,15 +67,17 @@ describe('resolveOptions', () => {
     );
   });
 
-  it('demands a secret as soon as a member is off loopback, and takes insecurePeers for an answer', () => {
+  it('demands a secret as soon as a member is off loopback', () => {
+    const auth = { policyFile: 'policy.yaml' };
     expect(problemsOf({ members: REMOTE })).toMatch(
       /^peerSecret: members with non-loopback addresses \(db1\.example:7001, /,
     );
     expect(problemsOf({ members: THREE, host: '0.0.0.0' })).toMatch(/^peerSecret: .*0\.0\.0\.0/);
-    expect(resolveOptions({ members: REMOTE, peerSecret: '0123456789abcdef' }).peerSecret).toBe('0123456789abcdef');
-    expect(resolveOptions({ members: REMOTE, insecurePeers: true }).peerSecret).toBeUndefined();
+    expect(resolveOptions({ members: REMOTE, peerSecret: '0123456789abcdef', auth }).peerSecret).toBe(
+      '0123456789abcdef',
+    );
     expect(resolveOptions({ members: THREE }).peerSecret).toBeUndefined();
-    expect(resolveOptions({ host: '0.0.0.0' }).peerSecret).toBeUndefined();
+    expect(resolveOptions({ host: '0.0.0.0', auth }).peerSecret).toBeUndefined();
   });
 
   it('never shows a secret', () => {
@@ -122,6 +124,6 @@ describe('resolveOptions', () => {
 });
 
 it('takes a star as host for every address, and tells clients no star', () => {
-  const { host, members } = resolveOptions({ host: '*' });
+  const { host, members } = resolveOptions({ host: '*', requirePolicy: false });
   expect([host, members.get(1)?.host]).toEqual(['::', '0.0.0.0']);
 });

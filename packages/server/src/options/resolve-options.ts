@@ -165,7 +165,7 @@ const RULES: readonly Rule[] = [
     reachableFromElsewhere(options)
       ? {
           key: 'peerSecret',
-          problem: `members with non-loopback addresses (${offLoopback(options).join(', ')}) need a peer secret, the same on every server; ${options.requirePolicy ? 'insecurePeers is not enough with requirePolicy, because anyone who impersonates a server bypasses the policy' : 'or set insecurePeers: true'}`,
+          problem: `members with non-loopback addresses (${offLoopback(options).join(', ')}) need a peer secret, the same on every server. Without one, anyone can impersonate a server and bypass any policy: to accept that, set both insecurePeers: true and requirePolicy: false`,
         }
       : undefined,
   (options) => tlsContradiction(options.tls, isJoining(options) ? 2 : options.members.size),
@@ -173,13 +173,7 @@ const RULES: readonly Rule[] = [
     peerSecret !== undefined && peerSecretFile !== undefined
       ? { key: 'peerSecretFile', problem: 'peerSecret is also set: use only one of the two' }
       : undefined,
-  ({ requirePolicy, auth, host }) =>
-    requirePolicy && auth.policyFile === undefined && !isLoopback(host)
-      ? {
-          key: 'requirePolicy',
-          problem: `without a policy, anyone who can reach ${host} has full access: set auth.policyFile (a policy with "enforce: false" is sufficient), listen on loopback, or set requirePolicy: false`,
-        }
-      : undefined,
+  missingPolicy,
   ({ auth }) => {
     const missing = (['jwksFile', 'jwtIssuer', 'jwtAudience', 'policyFile'] as const).find(
       (key) => auth[key] === undefined,
@@ -205,6 +199,22 @@ const RULES: readonly Rule[] = [
   atLeast('limits.pendingBytesMax', 'limits.valueBytesMax', 2),
   atLeast('limits.requestBytesInFlightMax', 'limits.valueBytesMax', 2),
 ];
+
+function missingPolicy({ requirePolicy, auth, host }: ServerOptions): ReturnType<Rule> {
+  if (!requirePolicy || auth.policyFile !== undefined || isLoopback(host)) return undefined;
+  const problem = [
+    `this server would listen on ${isWildcard(host) ? 'all addresses' : host} without a policy, so every client would have full access.`,
+    'Give it a policy (`zkl help cert cluster` shows how to create one), by flag, variable or option:',
+    '  --auth-policy-file policy.yaml',
+    '  ZKL_AUTH_POLICY_FILE=policy.yaml',
+    '  auth: { policyFile: "policy.yaml" }',
+    'Or choose open access, if you trust everyone who can reach the port:',
+    '  --require-policy=false',
+    '  ZKL_REQUIRE_POLICY=false',
+    '  requirePolicy: false',
+  ].join('\n');
+  return { key: 'auth.policyFile', problem };
+}
 
 function joinContradiction(options: ServerOptions): ReturnType<Rule> {
   const { serverId, members, ownAddress } = options;

@@ -22,7 +22,12 @@ export async function restoredDisk(
   const { serverId, state, epoch, settings, random } = restore;
   const { servers, segmentBytes } = settings;
   const history = Array.from({ length: 32 }, () => random.below(16).toString(16)).join('');
-  const options = resolveOptions({ serverId, peerSecret: 'x'.repeat(32), ...sharedOptions(servers, undefined) });
+  const options = resolveOptions({
+    serverId,
+    peerSecret: 'x'.repeat(32),
+    requirePolicy: false,
+    ...sharedOptions(servers, undefined),
+  });
   const data = bootstrapRestoredData(state, { history, parent: undefined, epoch }, options);
   const disk = new MemoryDisk();
   const store = new FileLogStore({

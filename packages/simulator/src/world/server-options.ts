@@ -23,6 +23,7 @@ export function optionsOf(server: ConfiguredServer): CreateServerOptions {
       ? placementOptions(placement, id, servers)
       : { serverId: id, ...sharedOptions(servers, operatorError) }),
     peerSecret: 'the secret of a simulated cluster',
+    requirePolicy: false,
     metrics: false,
     reflection: false,
     zookeeper: { enabled: settings.zookeeper !== undefined },

@@ -46,33 +46,34 @@ function controlOf(policy: string | undefined, options: ServerOptionsInput = {})
 }
 
 it.each([
-  ['127.0.0.1', [], undefined],
-  ['127.0.0.1', [], POLICY],
-  ['127.0.0.1', ['credentials_do_not_count'], 'callers: { a: { subject: a } }'],
-  ['*', ['open_to_everybody'], undefined],
-  ['0.0.0.0', ['credentials_do_not_count'], POLICY],
-  ['0.0.0.0', ['open_to_everybody', 'credentials_do_not_count'], TRIAL],
-])('on %s without TLS it says %j', (host, events: string[], policy) => {
-  const { control, log } = controlOf(policy, { host });
+  ['127.0.0.1', [], false, undefined],
+  ['127.0.0.1', [], false, POLICY],
+  ['127.0.0.1', ['credentials_do_not_count'], false, 'callers: { a: { subject: a } }'],
+  ['*', [], true, undefined],
+  ['0.0.0.0', ['credentials_do_not_count'], false, POLICY],
+  ['0.0.0.0', ['open_to_everybody', 'credentials_do_not_count'], true, TRIAL],
+])('on %s without TLS it says %j', (host, events: string[], isOpen, policy) => {
+  const { control, log } = controlOf(policy, { host, requirePolicy: policy !== undefined });
   expect(log.map(({ event }) => event)).toEqual(events);
-  expect(control.status.openToEverybody).toBe(events.includes('open_to_everybody'));
+  expect(control.status.openToEverybody).toBe(isOpen);
 });
 
 it('is open, whatever the policy says, while anyone can pose as a server', () => {
-  const options = { members: '1=192.0.2.1:1,2=192.0.2.2:1', insecurePeers: true };
+  const options = { members: '1=192.0.2.1:1,2=192.0.2.2:1', insecurePeers: true, requirePolicy: false };
   const { control, log } = controlOf(POLICY, options);
   expect(control.status).toMatchObject({ enforced: true, openToEverybody: true });
   expect(log).toContainEqual({ event: 'peers_without_secret' });
   expect(controlOf(POLICY, { ...options, peerSecretFile: 's' }).control.status.openToEverybody).toBe(false);
-  expect(() => resolveOptions({ ...options, requirePolicy: true, auth: { policyFile: 'p' } })).toThrow(
-    'insecurePeers is not enough',
-  );
 });
 
-it('requires a policy only beyond loopback, and all that signed tokens need', () => {
-  expect(() => resolveOptions({ requirePolicy: true, host: '*' })).toThrow('set auth.policyFile');
-  expect(() => resolveOptions({ requirePolicy: true })).not.toThrow();
-  expect(() => controlOf(TRIAL, { requirePolicy: true, host: '*' })).not.toThrow();
+it('warns when a reload stops enforcing the policy beyond loopback', async () => {
+  const { log, files, policyFile } = controlOf(POLICY, { host: '*' });
+  writeFileSync(policyFile, TRIAL);
+  await files.reload();
+  expect(log).toContainEqual({ event: 'open_to_everybody' });
+});
+
+it('requires all that signed tokens need', () => {
   expect(() => resolveOptions({ auth: { policyFile: 'p', jwksFile: 'k', jwtIssuer: 'i' } })).toThrow(
     /^auth.jwtAudience/,
   );

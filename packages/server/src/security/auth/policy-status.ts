@@ -60,13 +60,12 @@ export function aclBypass(options: ServerOptions, policy: Policy | undefined, pa
 export function logWarnings(logger: Logger, options: ServerOptions, { enforce, owners }: PolicyContent): void {
   const { host, tls, auth } = options;
   const hasPolicy = auth.policyFile !== undefined;
-  if (!enforce && !isLoopback(host)) {
+  if (hasPolicy && !enforce && !isLoopback(host)) {
     const needsCertificate = tls.clientCertificates === 'required' && tls.mode !== 'off' && tls.mode !== 'optional';
     const who = needsCertificate
       ? 'anyone with a certificate signed by tls.caFile'
       : 'anyone who can reach this server';
-    const fix = hasPolicy ? 'remove "enforce: false" from the policy' : 'set auth.policyFile';
-    logger.warn({ event: 'open_to_everybody' }, `${who} has full access: ${fix}`);
+    logger.warn({ event: 'open_to_everybody' }, `${who} has full access: remove "enforce: false" from the policy`);
   }
   if (hasPolicy && takesAnyPeer(options)) {
     const message =

@@ -192,7 +192,7 @@ describe('the right "zookeeper"', () => {
   });
 
   it('lets ACLs protect znodes beyond loopback, unless strangers have another way in', () => {
-    const reachable = resolveOptions({ host: '0.0.0.0' });
+    const reachable = resolveOptions({ host: '0.0.0.0', requirePolicy: false });
     const readable = parse(grant('to: anyone, path: /app, allow: read'));
     expect(aclBypass(resolveOptions({}), undefined, '/app')).toBeUndefined();
     expect(aclBypass(reachable, onlyZooKeeper, '/app/x')).toBeUndefined();
@@ -201,7 +201,12 @@ describe('the right "zookeeper"', () => {
     for (const open of [undefined, parse('enforce: false'), readable, writable]) {
       expect(aclBypass(reachable, open, '/app/x')).toContain('auth.policyFile');
     }
-    const anyPeer = resolveOptions({ members: '1=a:1,2=b:1', host: '0.0.0.0', insecurePeers: true });
+    const anyPeer = resolveOptions({
+      members: '1=a:1,2=b:1',
+      host: '0.0.0.0',
+      insecurePeers: true,
+      requirePolicy: false,
+    });
     expect(aclBypass(anyPeer, onlyZooKeeper, '/app')).toContain('peerSecretFile');
   });
 });
