@@ -18,7 +18,6 @@ dataDir: /var/lib/zkl/data
 peerSecretFile: /etc/zkl/peer.secret
 tls:
   mode: required
-  peers: required
   caFile: /etc/zkl/ca.pem
   certFile: /etc/zkl/server.pem
   keyFile: /etc/zkl/server.key

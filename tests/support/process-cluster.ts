@@ -15,6 +15,8 @@ export class ProcessCluster {
   readonly members: Addresses;
   /** Flags that every server gets at every start. */
   sharedFlags: readonly string[] = [];
+  /** What clients need if the servers require TLS. */
+  clientTls: { readonly caFile: string } | undefined;
   readonly #adminAddresses: Addresses;
   readonly #cleanup: Cleanup;
   readonly #directory: string;
@@ -100,7 +102,8 @@ export class ProcessCluster {
 
   /** A client that is given the addresses of these servers. */
   client(...ids: number[]): Client {
-    return this.#cleanup.use(createClient({ endpoints: ids.map((id) => this.members[id]!), timeoutMs: PATIENCE_MS }));
+    const endpoints = ids.map((id) => this.members[id]!);
+    return this.#cleanup.use(createClient({ endpoints, tls: this.clientTls, timeoutMs: PATIENCE_MS }));
   }
 
   /** The data directory of a server. */

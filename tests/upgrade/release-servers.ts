@@ -75,11 +75,11 @@ const agreeOn = (field: keyof ServerStatus, { ids }: ProcessCluster, all: readon
 
 /** Polls the servers, and gives `find` the statuses of those that respond. */
 async function untilStatuses<T>(
-  { endpoints }: ProcessCluster,
+  { endpoints, clientTls }: ProcessCluster,
   what: string,
   find: (all: readonly ServerStatus[]) => T | false | undefined,
 ): Promise<T> {
-  await using client = createClient({ endpoints, discover: false });
+  await using client = createClient({ endpoints, tls: clientTls, discover: false });
   return await until(what, async () => {
     const calls = endpoints.map((endpoint) => client.cluster.status({ endpoint, timeoutMs: 1_000 }));
     return find((await Promise.allSettled(calls)).flatMap((call) => (call.status === 'fulfilled' ? [call.value] : [])));

@@ -27,8 +27,8 @@ export const tlsSchema = z.strictObject({
   ),
   peers: optionalChoice(
     ['off', 'optional', 'required'],
-    'optional with TLS and a `caFile`, else off',
-    'TLS between servers. optional: fall back to plaintext when TLS to a peer fails. required: never open or accept a plaintext peer connection.',
+    'required if `tls.mode` is required; optional if it is optional and there is a `caFile`; else off',
+    'TLS between servers. optional: fall back to plaintext when TLS to a peer fails. required: never open or accept a plaintext peer connection; needs `tls.caFile`.',
   ),
   clientCertificates: optionalChoice(
     ['none', 'optional', 'required'],

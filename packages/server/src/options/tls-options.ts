@@ -21,17 +21,22 @@ export function settleTls(tls: Given): TlsOptions {
   };
 }
 
-/**
- * The default of `tls.peers`. Without a `caFile`, a server cannot verify its peers. The default is
- * never `required`, because peers of 0.13 default to `optional` too, and may use plaintext: a
- * rolling upgrade must work with unchanged options.
- */
+/** The default of `tls.peers`. Without a `caFile`, a server cannot verify its peers. */
 function peersByDefault({ mode, caFile }: Given): TlsOptions['peers'] {
+  if (mode === 'required') return 'required';
   if (caFile === undefined || mode === 'auto' || mode === 'off') return 'off';
   return 'optional';
 }
 
 const OWN_FILES = ['certFile', 'keyFile'] as const;
+
+/** The problem with a missing `tls.caFile` under `tls.peers: required`. */
+export const NO_CA_FOR_PEERS = [
+  'TLS between servers is required, and needs the root CA that has signed their certificates.',
+  'If that CA is public, also set tls.clientCertificates to none.',
+  'In a running cluster, set tls.peers to optional until every server has the file.',
+  'For clear text between servers, set tls.peers to off',
+].join(' ');
 
 type Contradiction = { readonly key: string; readonly problem: string } | undefined;
 
@@ -43,6 +48,8 @@ export function tlsContradiction(tls: TlsOptions, servers: number): Contradictio
     return { key: `tls.${missing}`, problem: `with tls.mode ${tls.mode} a server needs a certificate and its key` };
   if (tls.mode === 'off' && tls.peers !== 'off')
     return { key: 'tls.peers', problem: 'TLS between servers needs tls.mode optional or required' };
+  if (tls.peers === 'required' && servers > 1 && tls.caFile === undefined)
+    return { key: 'tls.caFile', problem: NO_CA_FOR_PEERS };
   if (tls.clientCertificates === 'none' || tls.caFile !== undefined) return undefined;
   const problem = 'a CA file is needed to verify the client certificates that tls.clientCertificates asks for';
   return { key: 'tls.caFile', problem };

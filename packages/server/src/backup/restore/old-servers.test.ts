@@ -1,6 +1,7 @@
 import { syncBuiltinESMExports } from 'node:module';
 import timers from 'node:timers/promises';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
+import { createServer } from '../../create-server.js';
 import type { ServerOptionsInput } from '../../options/define-options.js';
 import { resolveOptions } from '../../options/resolve-options.js';
 import { writeAuthority, writeCertificate } from '../../security/certificates/index.js';
@@ -74,6 +75,25 @@ it(
     const { servers, options, abort } = await setUp(STOPPED, true, { tls });
     await expect(servers.check()).rejects.toThrow('TLS');
     await expect(new OldServers(options, false, abort.signal).check()).resolves.toBeUndefined();
+  },
+);
+
+it.each(['has a certificate of another CA', 'has a certificate for another name', 'has no TLS'])(
+  'finds a running server that %s, even if it does not wait',
+  { tags: 'slow' },
+  async (what) => {
+    const folder = await directoryOfTest(onTestFinished);
+    const authority = await writeAuthority({ folder });
+    const issue = (name: string) =>
+      writeCertificate({ folder, authority, use: 'server', names: [name], fileName: name });
+    const tls = { ...(await issue('127.0.0.1')), caFile: authority.certFile, mode: 'required' } as const;
+    const oldTls = what.endsWith('name')
+      ? { ...tls, ...(await issue('old.example')) }
+      : ({ mode: what.endsWith('CA') ? 'auto' : 'off' } as const);
+    await using old = await createServer({ dataDir: `${folder}/old`, port: 0, logger: false, tls: oldTls });
+    const members = { 1: `127.0.0.1:${old.address.port}`, 2: (await startOldServer(STOPPED)).address };
+    const servers = new OldServers(resolveOptions({ serverId: 2, members, tls }), false, new AbortController().signal);
+    await expect(servers.check()).rejects.toThrow(/^server 1 .* seems to be running/);
   },
 );
 

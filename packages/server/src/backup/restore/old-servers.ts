@@ -133,10 +133,12 @@ type ProbeResult = HandshakeInfo | PeerError;
 
 /**
  * Whether something accepted the connection but timed out or closed it during TLS. It may be a
- * frozen server or an unrelated service.
+ * frozen server or an unrelated service. Any response, such as a certificate that this server
+ * rejects, suggests a running server.
  */
 function isUnclear({ code, cause }: PeerError): boolean {
-  return code === 'HANDSHAKE_TIMEOUT' || (code === 'TLS_FAILED' && cause !== undefined);
+  const isClosed = /^(?:ECONNRESET|EPIPE)$/.test((cause as NodeJS.ErrnoException | undefined)?.code ?? '');
+  return code === 'HANDSHAKE_TIMEOUT' || (code === 'TLS_FAILED' && isClosed);
 }
 
 function describe(answer: ProbeResult, id: ServerId): string {

@@ -140,7 +140,7 @@ function whenOpen(socket: Socket, event: 'connect' | 'secureConnect', timeoutMs:
       event === 'connect'
         ? fail(error.code ?? error.message, error)
         : fail(`TLS failed: ${explainTlsError(error)}`, error, 'TLS_FAILED');
-    const onClose = (): void => onError(new Error('the connection was closed'));
+    const onClose = (): void => onError(Object.assign(new Error('the connection was closed'), { code: 'ECONNRESET' }));
     const onAbort = (): void => fail('the connection attempt was cancelled');
     const timer = setTimeout(() => fail(`no response within ${timeoutMs} ms`), timeoutMs);
     const finish = (): void => {

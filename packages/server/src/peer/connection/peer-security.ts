@@ -50,11 +50,6 @@ export function peerSecurityOf(
     );
     return { secrets };
   }
-  if (peers === 'optional' && options.tls.mode === 'required') {
-    const message =
-      'TLS is required for clients, but peer connections may fall back to clear text: set tls.peers to required';
-    logger.warn({ event: 'peer_tls_optional' }, message);
-  }
   const lastWarning = new Map<number, string>();
   const onClearText: PeerTls['onClearText'] = (peer, { message }) => {
     if (lastWarning.get(peer) === message) return;

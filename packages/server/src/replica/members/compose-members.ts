@@ -71,7 +71,7 @@ export function recallMembers({ options, membership, node }: ReplicaCore): void 
   if (joined.length > 0 && !options.acceptsNewMembers) {
     throw new ServerError(
       'CONFIGURATION',
-      `server ${joined.join(', ')} joined this cluster, so this server needs the cluster's peer secret and a fixed port, and cannot use tls.mode auto`,
+      `server ${joined.join(', ')} joined this cluster, so this server needs the cluster's peer secret, a fixed port, and tls.caFile if TLS is required. It cannot use tls.mode auto`,
     );
   }
   membership.update(members, appliedMembers);

@@ -178,7 +178,7 @@ export class MembersController {
     if (isWildcard(parseAddress(address).host)) return refused(`No server can connect to ${address}. Set advertise.`);
     if (!options.acceptsNewMembers && memberAt(membership.configured, parseAddress(address)) !== plan.id)
       return refused(
-        'The leader accepts no new members or addresses. Restart the servers with a peer secret and a fixed port, and without tls.mode auto.',
+        'The leader accepts no new members or addresses. Restart the servers with a peer secret, a fixed port, tls.caFile if TLS is required, and without tls.mode auto.',
       );
     const { valueBytesMax } = state.rules.limits;
     if ((from?.info.valueBytesPossible ?? Infinity) < valueBytesMax)

@@ -1,6 +1,7 @@
 import { ServerError } from '../../base/server-error.js';
 import type { WatchedFiles } from '../../base/watched-files.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
+import { NO_CA_FOR_PEERS } from '../../options/tls-options.js';
 import { findTlsProblems } from './own-certificate.js';
 import { tlsFiles } from './tls-files.js';
 
@@ -15,5 +16,11 @@ export async function checkTls(options: ServerOptions, files: WatchedFiles): Pro
   const problems = await findTlsProblems(files.watch(tlsFiles(tls)).value, options);
   const error = problems.find(({ failsCheck }) => failsCheck);
   if (error !== undefined) throw new ServerError('CONFIGURATION', error.message);
-  return problems.map(({ message }) => message);
+  const warnings = problems.map(({ message }) => message);
+  // The options of a single server do not show whether others have joined, but a peer secret
+  // suggests it.
+  const hasSecret = (options.peerSecret ?? options.peerSecretFile) !== undefined;
+  if (hasSecret && tls.peers === 'required' && tls.caFile === undefined)
+    warnings.push(`without tls.caFile, this server works only if no other has joined it or will: ${NO_CA_FOR_PEERS}`);
+  return warnings;
 }

@@ -1,6 +1,7 @@
 import { isRoot, isValidNow } from '../certificates/certificate-chain.js';
 import { hasUse } from '../certificates/certificate-facts.js';
 import { checkName } from '../certificates/check-name.js';
+import { isWildcard } from '../../options/member-options.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 import { selfHandshake, type HandshakeOutcome } from './self-handshake.js';
 import type { TlsMaterial } from './tls-files.js';
@@ -80,14 +81,25 @@ function handshakeProblem(
       return { message: `TLS connections with clients may fail: ${reason}`, failsCheck: false, isRefused: false };
     if (tls.peers === 'off' || !acceptsNewMembers) return undefined;
   }
-  const reason = failure ?? noRoot ?? noUse ?? whyRejected(outcome) ?? checkName(ownAddress.host, own)?.message;
+  const noClientUse =
+    tls.clientCertificates === 'required' && !hasUse(own, 'client')
+      ? 'with tls.clientCertificates required, its certificate needs both serverAuth and clientAuth'
+      : undefined;
+  const wrongName = checkName(ownAddress.host, own)?.message;
+  // Peers know a server with a wildcard address by some other name.
+  const hasName = !isWildcard(ownAddress.host);
+  // These problems do not depend on which CAs a peer trusts.
+  const certain = failure ?? noRoot ?? noUse ?? noClientUse ?? (hasName ? wrongName : undefined);
+  const likely = certain ?? whyRejected(outcome);
+  const reason = likely ?? wrongName;
   if (reason === undefined) return undefined;
-  // The options of a single server do not show whether others have joined, so it only warns.
-  const isRequired = tls.peers === 'required' && !isSingle;
+  const failsCheck = tls.peers === 'required' && likely !== undefined && (hasName || !isSingle);
+  const choice = failsCheck ? '. Fix that, or allow clear text between servers with tls.peers: optional' : '';
   return {
-    message: `new TLS connections with peers will fail: ${reason}`,
-    failsCheck: isRequired,
-    isRefused: isRequired && (failure ?? noRoot) !== undefined,
+    message: `new TLS connections with peers will fail: ${reason}${choice}`,
+    failsCheck,
+    // The options of a single server do not show whether others have joined, so it must start.
+    isRefused: failsCheck && certain !== undefined && !isSingle,
   };
 }
 

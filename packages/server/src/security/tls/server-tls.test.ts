@@ -24,7 +24,12 @@ interface Issued {
 }
 
 /** Issues a certificate that expires in `days`. `as` is a new name, or a certificate to reissue. */
-async function issue(as: string | Issued, days: number, by?: Issued): Promise<Issued> {
+async function issue(
+  as: string | Issued,
+  days: number,
+  by?: Issued,
+  { ip = '127.0.0.1', uses = [] as string[] } = {},
+): Promise<Issued> {
   const { name, keys } =
     typeof as === 'string'
       ? { name: as, keys: await webcrypto.subtle.generateKey(P256, true, ['sign', 'verify']) }
@@ -39,7 +44,8 @@ async function issue(as: string | Issued, days: number, by?: Issued): Promise<Is
     signingAlgorithm: P256,
     extensions: [
       new x509.BasicConstraintsExtension(name !== 'own'),
-      new x509.SubjectAlternativeNameExtension([{ type: 'ip', value: '127.0.0.1' }]),
+      new x509.SubjectAlternativeNameExtension([{ type: 'ip', value: ip }]),
+      ...(uses.length > 0 ? [new x509.ExtendedKeyUsageExtension(uses)] : []),
     ],
   });
   return { name, keys, pem: certificate.toString('pem') };
@@ -54,8 +60,9 @@ const own = await issue('own', 300, issuing);
 type Files = readonly [presented: readonly Issued[], trusted?: readonly Issued[]];
 const GOOD: Files = [[own, issuing], [root]];
 
-function setUp(initial: Files, tls: ServerOptionsInput['tls'] = { peers: 'required' }, more: ServerOptionsInput = {}) {
+function setUp(initial: Files, tls: ServerOptionsInput['tls'] = {}, more: ServerOptionsInput = {}) {
   const folder = mkdtempSync(join(tmpdir(), 'zkl-tls-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
   const [certFile, keyFile, caFile] = [join(folder, 'cert'), join(folder, 'key'), join(folder, 'ca')];
   const write = ([presented, trusted = []]: Files): void => {
     writeFileSync(certFile, presented.map(({ pem }) => pem).join('\n'));
@@ -71,10 +78,7 @@ function setUp(initial: Files, tls: ServerOptionsInput['tls'] = { peers: 'requir
   const errors: string[] = [];
   const logger: Logger = { ...silentLogger, error: ({ event }, message) => errors.push(`${event}: ${message ?? ''}`) };
   const files = new WatchedFiles(logger);
-  onTestFinished(() => {
-    files.stop();
-    rmSync(folder, { recursive: true });
-  });
+  onTestFinished(() => files.stop());
   return {
     errors,
     check: () => checkTls(options, files),
@@ -192,19 +196,64 @@ it('says where a missing intermediate CA belongs', async () => {
 });
 
 it('without a caFile, refuses an expired issuer but not an expired cross-certificate', async () => {
-  const { start, reload, errors } = setUp([[own, issuing]], {});
+  const { start, reload, errors } = setUp([[own, issuing]], { peers: 'off' });
   await start();
   await reload([[own, expired]]);
   await reload([[own, issuing, crossSigned]]);
   expect(errors.map((line) => line.split(':')[0])).toEqual(['reload_failed', 'certificate_invalid']);
 });
 
-it('warns a single server of a certificate that peers would reject, if it accepts new members', async () => {
+const { serverAuth, clientAuth } = x509.ExtendedKeyUsage;
+
+it.each([
+  ['and not 127.0.0.1', { ip: '127.0.0.9' }, 'optional'],
+  ['lacks the extended key usage serverAuth', { uses: [clientAuth] }, 'optional'],
+  ['both serverAuth and clientAuth', { uses: [serverAuth] }, 'required'],
+] as [string, object, 'optional' | 'required'][])(
+  'refuses a certificate that no peer accepts, unless clear text is allowed: %s',
+  async (words, facts, clientCertificates) => {
+    const unfit: Files = [[await issue(own, 300, issuing, facts), issuing], [root]];
+    await expect(setUp(unfit, { clientCertificates }).check()).rejects.toThrow(words);
+    await expect(setUp(unfit, { clientCertificates }).start()).rejects.toThrow(words);
+    await setUp(unfit, { clientCertificates, peers: 'optional' }).start();
+
+    const { start, reload, errors } = setUp(GOOD, { clientCertificates });
+    const server = await start();
+    const before = server.material;
+    await reload(unfit);
+    expect(errors).toEqual([expect.stringMatching(`^reload_failed: .*${words}`)]);
+    expect(server.material).toBe(before);
+  },
+);
+
+it('accepts a certificate without clientAuth if peers need not present one', async () => {
+  expect(await setUp([[await issue(own, 300, issuing, { uses: [serverAuth] }), issuing], [root]]).check()).toEqual([]);
+});
+
+const peerSecret = '0123456789abcdef';
+
+it.each(['1=0.0.0.0:7001', '1=0.0.0.0:7001,2=127.0.0.1:7002'])('only warns of the name with %s', async (members) => {
+  const { check, start } = setUp(GOOD, {}, { members, peerSecret, host: '127.0.0.1' });
+  expect(await check()).toEqual([expect.stringContaining('and not 0.0.0.0')]);
+  await start();
+});
+
+it('a single server that others may have joined starts with a wrong name, but fails the check', async () => {
   const single = { members: '1=localhost:7001' };
-  const tls = { peers: 'required' } as const;
-  expect(await setUp(GOOD, tls, single).check()).toEqual([]);
-  const { check, start, errors } = setUp(GOOD, tls, { ...single, peerSecret: '0123456789abcdef' });
-  expect(await check()).toEqual([expect.stringContaining('connections with peers will fail')]);
+  expect(await setUp(GOOD, {}, single).check()).toEqual([]);
+  const { check, start, errors } = setUp(GOOD, {}, { ...single, peerSecret });
+  await expect(check()).rejects.toThrow('connections with peers will fail');
   await start();
   expect(errors).toEqual([expect.stringContaining('certificate_invalid')]);
+});
+
+it('several servers need a caFile, and a single one with a peer secret is warned', async () => {
+  const files: Files = [[own, issuing]];
+  expect(() => setUp(files)).toThrow(/^tls.caFile: TLS between servers is required/);
+  const members = '1=127.0.0.1:7001';
+  expect(await setUp(files, {}, { members }).check()).toEqual([]);
+  expect(await setUp(files, { peers: 'off' }, { members, peerSecret }).check()).toEqual([]);
+  const { check, start } = setUp(files, {}, { members, peerSecret });
+  expect(await check()).toEqual([expect.stringContaining('without tls.caFile')]);
+  await start();
 });
