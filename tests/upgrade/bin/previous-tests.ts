@@ -1,13 +1,13 @@
 /**
- * `npm run test:previous`: runs the previous release's tests of public interfaces against the
+ * `npm run test:previous`: runs the samples of the previous release against the packages of the
  * working tree. Its arguments are those of `vitest run`. See docs/internals/releases.md.
  */
 import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
 import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { checkOutTests } from '../previous-tests/checkout.js';
-import { INTENDED_CHANGES } from '../previous-tests/intended-changes.js';
+import { checkOutSamples } from '../previous-tests/checkout.js';
+import { readIntendedBreaks } from '../previous-tests/intended-breaks.js';
 import { runTests } from '../previous-tests/run-tests.js';
 import { findProblems } from '../previous-tests/verdict.js';
 import { isInHistory, PREVIOUS_RELEASE } from '../release-source.js';
@@ -20,20 +20,22 @@ if (!isInHistory(commit)) {
   process.exit(2);
 }
 
+const breaks = readIntendedBreaks();
 const directory = mkdtempSync(join(tmpdir(), 'zkl-previous-'));
 process.once('exit', () => rmSync(directory, { recursive: true, force: true }));
 process.once('SIGINT', () => process.exit(128 + constants.signals.SIGINT));
 // Some tests start programs as another user.
 chmodSync(directory, 0o755);
 
-const files = await checkOutTests(ROOT, commit, directory);
+const files = checkOutSamples(ROOT, commit, directory);
 const outcomes = await runTests(directory, process.argv.slice(2));
-const problems = findProblems(outcomes, INTENDED_CHANGES, files);
+const problems = findProblems(outcomes, breaks, files);
 if (problems.length > 0) {
-  console.error(`\nFAIL: the tests of release ${name}\n${problems.join('\n')}`);
-  console.error('Intended changes are listed in tests/upgrade/previous-tests/intended-changes.ts.');
+  console.error(`\nFAIL: the samples of release ${name}\n${[...new Set(problems)].join('\n')}`);
+  console.error('Fix the product, or list the break in tests/upgrade/previous-tests/intended-breaks.txt.');
   process.exit(1);
 }
-const failures = outcomes.filter(({ state }) => state === 'failed').length;
-console.log(`\nOK: the tests of release ${name} found ${failures} intended change(s), and no other.`);
+const count = (state: string): number => outcomes.filter((outcome) => outcome.state === state).length;
+const totals = `${count('passed')} passed, ${count('failed')} failed as intended, ${count('skipped')} skipped`;
+console.log(`\nOK: the samples of release ${name}: ${totals}`);
 process.exit(0);

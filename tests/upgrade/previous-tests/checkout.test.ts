@@ -3,39 +3,37 @@ import { dirname, join } from 'node:path';
 import { expect, it } from 'vitest';
 import { runProgramSync } from '../../../tools/run-program.js';
 import { Cleanup, temporaryDirectory } from '../../support/cleanup.js';
-import { checkOutTests } from './checkout.js';
+import { checkOutSamples } from './checkout.js';
 
-const SOURCE = 'packages/a/src';
-const importing = (clause: string, specifier: string): string => `import ${clause} from '${specifier}';`;
+const importing = (specifier: string): string => `import { name } from '${specifier}';`;
 
-const PUBLIC_TESTS = {
-  'tests/sdk/a.test.ts': '',
-  [`${SOURCE}/exported.test.ts`]: importing('{ open as renamed, type Hidden }', './code.js'),
-  [`${SOURCE}/helped.test.ts`]: importing('{ helper }', './testing/public.js'),
+const SAMPLE_TESTS = {
+  'examples/a/a.test.ts': '',
+  'tests/cli/a-page.release.test.ts': importing('../support/helper.js'),
+  'tests/cli/readme.test.ts': '',
+  'tests/docs/examples.test.ts': '',
+  'tests/docs/program.test.ts': 'await readPage(name);',
 };
-const INTERNAL_TESTS = {
-  'tests/fuzz/a.test.ts': '',
-  [`${SOURCE}/hidden.test.ts`]: importing('{ open, hidden }', './code.js'),
-  [`${SOURCE}/namespace.test.ts`]: importing('* as open', './code.js'),
-  [`${SOURCE}/indirect.test.ts`]: importing('{ helper }', './testing/internal.js'),
+const OTHER_TESTS = {
+  'packages/a/src/example.test.ts': '',
+  'tests/cli/commands.test.ts': '',
+  'tests/docs/reference-pages.test.ts': importing('../../packages/a/src/code.js'),
+  'tests/docs/site-pages.test.ts': importing('../../tools/site.js'),
+  'tests/lab/page.test.ts': '',
 };
 const RELEASE = {
-  ...PUBLIC_TESTS,
-  ...INTERNAL_TESTS,
+  ...SAMPLE_TESTS,
+  ...OTHER_TESTS,
   '.gitignore': 'node_modules',
-  'README.md': '',
-  'packages/a/package.json': JSON.stringify({
-    name: '@zkl/a',
-    exports: { '.': { '@zkl/source': './src/index.ts' }, './internal': { '@zkl/source': './src/code.ts' } },
-  }),
-  [`${SOURCE}/index.ts`]: `${importing('{ open }', './code.js')} export { open };`,
-  [`${SOURCE}/code.ts`]: 'export const open = 1, hidden = 2;',
-  [`${SOURCE}/deleted.ts`]: '',
-  [`${SOURCE}/testing/public.ts`]: importing('{ open }', '../code.js'),
-  [`${SOURCE}/testing/internal.ts`]: importing('{ hidden }', '@zkl/a/internal'),
+  'docs/tour.md': '',
+  'examples/a/main.ts': '',
+  'tests/support/helper.ts': '',
+  'packages/a/README.md': '',
+  'packages/a/src/code.ts': '',
+  'packages/a/src/deleted.ts': '',
 };
 
-it("combines a release's public tests with the working tree's product", { tags: ['symlinks'] }, async () => {
+it("combines a release's samples with the working tree's product", { tags: ['symlinks'] }, async () => {
   await using cleanup = new Cleanup();
   const [root, checkout] = [await temporaryDirectory(cleanup), await temporaryDirectory(cleanup)];
   for (const [path, text] of Object.entries(RELEASE)) {
@@ -48,17 +46,17 @@ it("combines a release's public tests with the working tree's product", { tags: 
   for (const args of [['init'], ['add', '.'], ['commit', '--no-gpg-sign', '--message=Release']]) {
     runProgramSync('git', ['-c', 'user.name=Test', '-c', 'user.email=test@example.com', ...args], { cwd: root });
   }
-  const product = [`${SOURCE}/code.ts`, `${SOURCE}/added.ts`];
-  const edited = [...product, ...Object.keys(PUBLIC_TESTS), `${SOURCE}/testing/public.ts`, 'README.md'];
+  const product = ['packages/a/src/code.ts', 'packages/a/src/added.ts'];
+  const samples = ['docs/tour.md', 'examples/a/main.ts', 'packages/a/README.md', 'tests/support/helper.ts'];
+  const edited = [...product, ...samples, ...Object.keys(SAMPLE_TESTS)];
   for (const path of edited) writeFileSync(join(root, path), 'edited');
-  rmSync(join(root, SOURCE, 'deleted.ts'));
+  rmSync(join(root, 'packages/a/src/deleted.ts'));
 
-  expect(await checkOutTests(root, 'HEAD', checkout)).toEqual(Object.keys(PUBLIC_TESTS));
+  expect(checkOutSamples(root, 'HEAD', checkout)).toEqual(Object.keys(SAMPLE_TESTS));
 
   expect(edited.filter((path) => readFileSync(join(checkout, path), 'utf8') === 'edited')).toEqual(product);
   const missing = Object.keys(RELEASE).filter((path) => !existsSync(join(checkout, path)));
-  expect(missing).toEqual([...Object.keys(INTERNAL_TESTS), `${SOURCE}/deleted.ts`]);
-  expect(runProgramSync('git', ['ls-files', '--deleted'], { cwd: checkout })).toBe('');
+  expect(missing).toEqual([...Object.keys(OTHER_TESTS), 'packages/a/src/deleted.ts']);
   expect(readFileSync(join(checkout, 'node_modules/.package-lock.json'), 'utf8')).toBe('installed');
   expect(realpathSync(join(checkout, 'node_modules/@zkl/a'))).toBe(realpathSync(join(checkout, 'packages/a')));
 });

@@ -1,43 +1,38 @@
-/** Combines the tests of a release with the product of the working tree. */
-import { cpSync, existsSync, mkdirSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
+/** Combines the samples of a release, and their tests, with the product of the working tree. */
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import { sourcesOf } from '../../../tools/one-package/entries.js';
-import { publicPackages } from '../../../tools/packages.js';
 import { runProgramSync } from '../../../tools/run-program.js';
-import { selectPublicTests } from './selection.js';
 
-const TEST = /\.test\.tsx?$/;
-const TEST_SUPPORT = /^(?:tests\/|vitest\.config\.ts$|tools\/test(?:-|ing\/))|\/(?:testdata|__snapshots__)\//;
-/** Users have copied the programs of the release's manual and examples, which must still work. */
-const MANUAL = /^(?:docs|examples)\/|\.md$/;
-const HELPER_DIRECTORY = /^packages\/[^/]+\/src\/testing\//;
+const TEST = /\.test\.[cm]?[jt]sx?$/;
+/** The samples, and their tests with helpers. All other files come from the working tree. */
+const FROM_RELEASE = /^(?:docs|examples|tests)\/|\.md$/;
+const SAMPLES_NAME = /^examples\/|^tests\/(?:cli|docs)\/.*(?:page|readme|example)/;
+const SOURCE_IMPORT = /from '(?:\.\.\/)+(?:packages|tools)\//;
+
+/** Whether a test compiles or runs samples. See docs/internals/releases.md for the rule. */
+function testsSamples(path: string, code: string): boolean {
+  const readsPage = path.startsWith('tests/docs/') && code.includes('readPage(');
+  return (SAMPLES_NAME.test(path) || readsPage) && !SOURCE_IMPORT.test(code);
+}
 
 /**
  * Checks out a commit of the repository at `root` into an empty directory, and replaces its product
- * by that of the working tree. Deletes the tests of internals.
+ * by that of the working tree. Deletes all tests but those of samples.
  *
  * @returns The remaining test files.
  */
-export async function checkOutTests(root: string, commit: string, directory: string): Promise<string[]> {
-  // A clone instead of an archive, because some tests build earlier releases from the history.
+export function checkOutSamples(root: string, commit: string, directory: string): string[] {
   runProgramSync('git', ['clone', '--shared', '--no-checkout', root, directory]);
   runProgramSync('git', ['checkout', '--detach', commit], { cwd: directory });
-  const released = filesOf(directory);
-  const tests = released.filter((path) => TEST.test(path));
-  const selected = await selectPublicTests(directory, tests);
-
-  const entries = [...sourcesOf(publicPackages(root)).values()];
-  const isProduct = (path: string): boolean => {
-    if (TEST.test(path) || TEST_SUPPORT.test(path) || MANUAL.test(path)) return false;
-    // Some packages publish their helpers.
-    const helpers = HELPER_DIRECTORY.exec(path)?.[0];
-    return helpers === undefined || entries.some((entry) => entry.startsWith(helpers));
-  };
-  for (const path of tests.filter((test) => !selected.includes(test))) rmSync(join(directory, path));
-  for (const path of released.filter(isProduct)) rmSync(join(directory, path));
-  for (const path of filesOf(root).filter(isProduct)) cpSync(join(root, path), join(directory, path));
-  // Some tests read every file that git lists.
-  runProgramSync('git', ['add', '--all'], { cwd: directory });
+  const selected: string[] = [];
+  for (const path of filesOf(directory)) {
+    const file = join(directory, path);
+    if (TEST.test(path) && testsSamples(path, readFileSync(file, 'utf8'))) selected.push(path);
+    else if (TEST.test(path) || !FROM_RELEASE.test(path)) rmSync(file);
+  }
+  for (const path of filesOf(root)) {
+    if (!TEST.test(path) && !FROM_RELEASE.test(path)) cpSync(join(root, path), join(directory, path));
+  }
   linkDependencies(join(root, 'node_modules'), join(directory, 'node_modules'));
   return selected;
 }
@@ -55,7 +50,7 @@ function linkDependencies(from: string, to: string): void {
       // These hold relative links, whose copies lead to the workspaces of the new checkout.
       cpSync(join(from, name), join(to, name), { recursive: true, verbatimSymlinks: true });
     } else if (name === '.package-lock.json') {
-      // Without it, a test of `npm start` reinstalls the dependencies while other tests use them.
+      // Without it, an example's `npm run setup` reinstalls the dependencies under the other tests.
       cpSync(join(from, name), join(to, name));
     } else if (!name.startsWith('.')) {
       symlinkSync(join(from, name), join(to, name));

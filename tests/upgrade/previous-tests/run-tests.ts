@@ -1,6 +1,6 @@
 import { relative, resolve } from 'node:path';
 import { parseCLI, startVitest, type TestModule } from 'vitest/node';
-import type { Outcome } from './verdict.js';
+import { failuresOf, type Outcome } from './verdict.js';
 
 /**
  * Runs `vitest run` with these arguments in a checkout, and changes this process's directory,
@@ -14,15 +14,17 @@ export async function runTests(directory: string, args: readonly string[]): Prom
   process.env['CI'] = 'true';
 
   const { filter, options } = parseCLI(['vitest', 'run', ...args]);
-  const vitest = await startVitest('test', filter, { mode: 'quick+ci', ...options });
+  const vitest = await startVitest('test', filter, options);
   await vitest.close();
   const outcomes = vitest.state.getTestModules().flatMap(outcomesOf);
   // A failed test leaves its promises pending, so their rejections are no further failure.
   const failedFiles = outcomes.filter(({ state }) => state === 'failed').map(({ file }) => resolve(file));
-  const errors = vitest.state.getUnhandledErrors() as { readonly VITEST_TEST_PATH?: string }[];
-  if (errors.some(({ VITEST_TEST_PATH: path = '' }) => !failedFiles.includes(path))) {
-    outcomes.push({ file: 'unhandled errors', test: '', state: 'failed' });
-  }
+  const errors = vitest.state.getUnhandledErrors() as {
+    readonly message: string;
+    readonly VITEST_TEST_PATH?: string;
+  }[];
+  const failures = failuresOf(errors.filter(({ VITEST_TEST_PATH: path = '' }) => !failedFiles.includes(path)));
+  if (failures.length > 0) outcomes.push({ file: '', test: 'unhandled errors', state: 'failed', failures });
   return outcomes;
 }
 
@@ -30,7 +32,13 @@ function outcomesOf(module: TestModule): Outcome[] {
   const file = relative(process.cwd(), module.moduleId);
   const broken = [module, ...module.children.allSuites()].filter((suite) => suite.errors().length > 0);
   return [
-    ...broken.map((suite): Outcome => ({ file, test: suite.type === 'suite' ? suite.fullName : '', state: 'failed' })),
-    ...[...module.children.allTests()].map((test) => ({ file, test: test.fullName, state: test.result().state })),
+    ...broken.map((suite): Outcome => {
+      const test = suite.type === 'suite' ? `${file} > ${suite.fullName}` : file;
+      return { file, test, state: 'failed', failures: failuresOf(suite.errors()) };
+    }),
+    ...[...module.children.allTests()].map((test): Outcome => {
+      const { state, errors = [] } = test.result();
+      return { file, test: `${file} > ${test.fullName}`, state, failures: failuresOf(errors) };
+    }),
   ];
 }

@@ -1,28 +1,37 @@
 import { expect, it } from 'vitest';
-import { findProblems, type Outcome } from './verdict.js';
+import { failuresOf, findProblems, type Outcome } from './verdict.js';
 
 const FILES = ['a.ts', 'b.ts'];
-const CHANGES = [{ file: 'a.ts', test: 'listed', reason: 'It has changed.' }];
-const PASSED: Outcome = { file: 'b.ts', test: 'other', state: 'passed' };
-const OBSOLETE = 'Is listed, and does not fail: a.ts > listed';
+const BREAKS = [{ test: 'a.ts > listed', error: 'gone' }];
+const PASSED: Outcome = { file: 'b.ts', test: 'b.ts > other', state: 'passed', failures: [] };
+const OBSOLETE = 'Is listed, and does not fail: a.ts > listed | gone';
 
-it.each<[string, string, Outcome['state'], string[]]>([
-  ['a.ts', 'listed', 'failed', []],
-  ['a.ts', 'listed', 'skipped', []],
-  ['a.ts', 'listed', 'passed', [OBSOLETE]],
-  ['a.ts', 'renamed', 'passed', [OBSOLETE]],
-  ['a.ts', '', 'failed', ['Fails, and is not listed: a.ts', OBSOLETE]],
-  ['b.ts', 'listed', 'failed', ['Fails, and is not listed: b.ts > listed']],
-  ['b.ts', 'crashes', 'pending', ['Did not finish: b.ts > crashes']],
-])('judges a run in which %s has "%s" as %s', (file, test, state, problems) => {
-  expect(findProblems([PASSED, { file, test, state }], CHANGES, FILES)).toEqual(problems);
+it.each<[string, Outcome['state'], string[], string[]]>([
+  ['a.ts > listed', 'failed', ['it is gone'], []],
+  ['a.ts > listed', 'failed', ['it is gone', 'other'], ['Fails, and is not listed: a.ts > listed | other']],
+  ['a.ts > listed', 'failed', ['other'], ['Fails, and is not listed: a.ts > listed | other', OBSOLETE]],
+  ['a.ts > listed', 'skipped', [], []],
+  ['a.ts > listed', 'passed', [], [OBSOLETE]],
+  ['a.ts > renamed', 'passed', [], [OBSOLETE]],
+  ['a.ts', 'failed', ['gone'], ['Fails, and is not listed: a.ts | gone', OBSOLETE]],
+  ['b.ts > crashes', 'pending', [], ['Did not finish: b.ts > crashes']],
+])('judges a run with "%s" as %s with %j', (test, state, failures, problems) => {
+  const outcome = { file: test.slice(0, 4), test, state, failures };
+  expect(findProblems([PASSED, outcome], BREAKS, FILES)).toEqual(problems);
 });
 
-it('accepts an entry whose file a filter left out, but not one whose file never runs', () => {
-  expect(findProblems([PASSED], CHANGES, FILES)).toEqual([]);
-  expect(findProblems([PASSED], CHANGES, ['b.ts'])).toEqual([OBSOLETE]);
+it('accepts a break whose file a filter left out, but not one whose file never runs', () => {
+  expect(findProblems([PASSED], BREAKS, FILES)).toEqual([]);
+  expect(findProblems([PASSED], BREAKS, ['b.ts'])).toEqual([OBSOLETE]);
 });
 
 it('refuses a run without tests', () => {
   expect(findProblems([], [], FILES)).toEqual([expect.stringContaining('No test ran')]);
+});
+
+it('makes a failure of each text in a list that should be empty', () => {
+  const error = { message: 'differs', actual: '[\n  "one\n  more",\n  "two",\n]' };
+  expect(failuresOf([{ ...error, expected: '[]' }])).toEqual(['"one\n  more"', '"two"']);
+  expect(failuresOf([{ ...error, expected: '[\n  "one",\n]' }])).toEqual([`differs\n${error.actual}`]);
+  expect(failuresOf([{ message: 'thrown' }])).toEqual(['thrown']);
 });
