@@ -28,13 +28,14 @@ it.each(OLD_RELEASES.filter(({ commit }) => isInHistory(commit)))(
   },
 );
 
-const LAST_OLD = OLD_RELEASES.at(-1)!;
+// One release for each version of the peer protocol, and the last that is refused.
+const REFUSED = OLD_RELEASES.filter(({ name }) => ['0.1', '0.2', '0.3', '0.4', '0.12'].includes(name));
 
-it.skipIf(!isInHistory(LAST_OLD.commit))(
-  'a server refuses peers before release 0.13, and says what to do',
-  async () => {
+it.each(REFUSED.filter(({ commit }) => isInHistory(commit)))(
+  'a server refuses peers of release $name, and says what to do',
+  async (release) => {
     await using cleanup = new Cleanup();
-    const old = await BuiltRelease.build(LAST_OLD);
+    const old = await BuiltRelease.build(release);
     cleanup.add(() => old.remove());
     const cluster = await startRelease(cleanup, old.server);
     await cluster.stop([3]);
@@ -43,5 +44,6 @@ it.skipIf(!isInHistory(LAST_OLD.commit))(
     expect(await cluster.client(3).cluster.status({ endpoint: cluster.endpoints[2]! })).toMatchObject({
       serving: false,
     });
+    expect(`${server.stdout}${server.stderr}`).not.toContain('one protocol version at a time');
   },
 );

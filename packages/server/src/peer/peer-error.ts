@@ -6,7 +6,7 @@
  * - `UNKNOWN_SERVER`: the dialling server's id is not in the member list, or is the receiver's own.
  * - `WRONG_SERVER`: a member's address leads to a server with a different id.
  * - `DUPLICATE_SERVER`: another running process has the same server id.
- * - `VERSION_MISMATCH`: the servers have no peer protocol version in common.
+ * - `VERSION_MISMATCH`: the servers' releases are too far apart for a rolling upgrade.
  * - `BAD_PROOF`: the peer secrets differ.
  * - `MALFORMED_FRAME`, `CORRUPT_FRAME`, `FRAME_TOO_LARGE`: a frame cannot be parsed, has a wrong
  *   checksum, or exceeds the size limit.

@@ -8,8 +8,6 @@ import type { FeatureLevels } from './levels/feature-levels.js';
 import type { DataIncarnations } from './members/data-incarnations.js';
 import type { Protections } from './protections.js';
 
-const OLD_RELEASE = /^0\.(?:\d|1[0-2])\./;
-
 interface HandshakeParts {
   readonly identity: ClusterIdentity;
   readonly foreign: ForeignData;
@@ -34,11 +32,6 @@ export function handshakeHooks(parts: () => HandshakeParts): HandshakeHooks {
       protections: parts().protections.own,
     }),
     onPeerInfo: (from, theirs, isOutgoing) => {
-      // A probe by a restore states no release.
-      if (OLD_RELEASE.test(theirs.release)) {
-        const message = `server ${from} runs release ${theirs.release}, and only servers from 0.13 on can be upgraded one at a time: stop all servers, and then start them with the new release`;
-        return new PeerError('VERSION_MISMATCH', message);
-      }
       const mismatch = parts().identity.onPeerInfo(from, theirs, isOutgoing);
       const refusal = parts().foreign.onPeerInfo(from, theirs, isOutgoing, mismatch);
       // A server that may not become a peer must not make this one prepare for a feature level.

@@ -1,6 +1,6 @@
 import { setMaxListeners } from 'node:events';
 import type { ServerId, SnapshotReader } from '@zkl/consensus';
-import { formatAddress, type MemberAddress } from '../../options/members.js';
+import type { MemberAddress } from '../../options/members.js';
 import { dialPeer, type Dialled, type PeerAddress } from '../connection/dial.js';
 import type { FrameSocket } from '../connection/frame-socket.js';
 import type { Purpose } from '../messages/handshake-codec.js';
@@ -8,7 +8,7 @@ import type { HandshakeInfo } from '../messages/handshake-info.js';
 import type { LocalIdentity, RemoteIdentity } from '../connection/handshake.js';
 import type { LeaderReply, MemberRequest } from '../messages/member-request.js';
 import type { PeerDirectory } from '../peer-directory.js';
-import { PeerError, peerErrorOf } from '../peer-error.js';
+import { PeerError } from '../peer-error.js';
 import type { ResolvedPeerLimits } from '../peer-limits.js';
 import type { PeerSession } from '../session/peer-session.js';
 import { askLeader, serveRequest } from './request-connection.js';
@@ -138,12 +138,6 @@ export class PeerCalls {
   }
 
   async #dialRequest(address: MemberAddress, signal: AbortSignal): Promise<Dialled> {
-    try {
-      return await dialPeer(0, this.#directory.reach(address), { kind: 'request' }, this.#local, this.#limits, signal);
-    } catch (error) {
-      if (peerErrorOf(error, 'CONNECT_FAILED').code !== 'VERSION_MISMATCH') throw error;
-      const message = `the server at ${formatAddress(address)} runs a release without membership changes: upgrade all servers first`;
-      throw new PeerError('VERSION_MISMATCH', message, { cause: error });
-    }
+    return await dialPeer(0, this.#directory.reach(address), { kind: 'request' }, this.#local, this.#limits, signal);
   }
 }

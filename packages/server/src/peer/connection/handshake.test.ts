@@ -1,5 +1,6 @@
 // @module-tag stepped-clock
-import { connect } from 'node:net';
+import { once } from 'node:events';
+import { connect, createServer, type AddressInfo } from 'node:net';
 import fc from 'fast-check';
 import { afterEach, describe, expect, it } from 'vitest';
 import { PEER_MAGIC } from '../frames/peer-magic.js';
@@ -52,6 +53,13 @@ function identity(override: Partial<LocalIdentity> = {}): LocalIdentity {
   };
 }
 
+const TOO_FAR_APART = /too far apart for a rolling upgrade .*: stop all servers, and then start them with the new/;
+
+function ofRelease(release: string): Partial<LocalIdentity> {
+  const localInfo = (to: number, isQuery: boolean) => ({ ...EMPTY_HANDSHAKE_HOOKS.localInfo(to, isQuery), release });
+  return { hooks: { ...EMPTY_HANDSHAKE_HOOKS, localInfo } };
+}
+
 async function dial(cluster: TestCluster, local: LocalIdentity, to = 1): Promise<Dialled> {
   const address = { host: '127.0.0.1', port: cluster.get(1).port.address.port };
   const dialled = await dialPeer(to, address, { kind: 'messages' }, local, limits, new AbortController().signal);
@@ -75,13 +83,31 @@ describe('the handshake', () => {
     expect(remote.incarnation).toMatch(/^[0-9a-f]{16}$/);
   });
 
+  it.each(['0.13.0', '0.120.0', '1.2.0'])('lets a member of release %s in', async (release) => {
+    expect((await dial(await open(), identity(ofRelease(release)))).remote.id).toBe(1);
+  });
+
+  it("does not pass on an old server's advice to upgrade one protocol version at a time", async () => {
+    const refusal = encodeRefusal({ code: 'VERSION_MISMATCH', detail: 'upgrade one protocol version at a time' });
+    const old = createServer((socket) => socket.once('data', () => socket.end(refusal))).listen(0, '127.0.0.1');
+    await once(old, 'listening');
+    const address = { host: '127.0.0.1', port: (old.address() as AddressInfo).port };
+    const attempt = dialPeer(1, address, { kind: 'messages' }, identity(), limits, new AbortController().signal);
+    const error = await refusalOf(attempt).finally(() => old.close());
+    expect(error.message).toMatch(TOO_FAR_APART);
+  });
+
   const wrong: [PeerErrorCode, Partial<LocalIdentity>, RegExp][] = [
     ['CLUSTER_MISMATCH', { clusterId: 'other' }, /cluster "test".*"other"/],
     ['UNKNOWN_SERVER', { id: 7 }, /server 7 is not a member/],
     ['UNKNOWN_SERVER', { id: 1 }, /server that it dialled both have id 1/],
     ['BAD_PROOF', { secret: 'another' }, /set the same peer secret/],
     ['BAD_PROOF', { secret: '' }, /set the same peer secret/],
-    ['VERSION_MISMATCH', { versions: { min: 5, max: 6 } }, /one server supports version 4, the other versions 5 to 6/],
+    ['VERSION_MISMATCH', { versions: { min: 5, max: 6 } }, TOO_FAR_APART],
+    ['VERSION_MISMATCH', { versions: { min: 1, max: 1 } }, TOO_FAR_APART],
+    ['VERSION_MISMATCH', { versions: { min: 1, max: 3 } }, TOO_FAR_APART],
+    ['VERSION_MISMATCH', ofRelease('0.4.0'), TOO_FAR_APART],
+    ['VERSION_MISMATCH', ofRelease('0.12.3'), TOO_FAR_APART],
   ];
   it.each(wrong)('refuses with %s, and says why on both sides', async (code, override, text) => {
     const cluster = await open();

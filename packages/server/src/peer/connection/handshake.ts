@@ -26,6 +26,8 @@ import type { PeerSecrets, PeerSecurity } from './peer-security.js';
 /** The peer protocol versions that this release supports. */
 export const PEER_PROTOCOL_VERSIONS: VersionRange = { min: 4, max: 4 };
 
+const OLD_RELEASE = /^0\.(?:\d|1[0-2])\./;
+
 /** The identity and credentials that this server presents in the peer handshake. */
 export interface LocalIdentity extends PeerSecurity {
   /** 0 while a joining server has no id. */
@@ -101,7 +103,7 @@ export async function dialHandshake(
     purpose,
   });
   frames.write([hello.magic, hello.frame]);
-  const cursor = expect(await frames.nextFrame(), FRAME.challenge);
+  const cursor = expectChallenge(await frames.nextFrame(), local.versions);
   const challenge = decodeChallenge(cursor);
   if (challenge.server !== to && !isRequest) throw wrongServer(to, challenge.server);
   const version = commonVersion(local.versions, { min: challenge.version, max: challenge.version });
@@ -112,7 +114,7 @@ export async function dialHandshake(
   const key = (role: HandshakeInfoKey['role']): HandshakeInfoKey => ({ secret, role, transcript });
   frames.write([ownProof, encodeHandshakeInfo(local.hooks.localInfo(to, isQuery), key('dialler'))]);
   const info = decodeHandshakeInfo(expect(await frames.nextFrame(), FRAME.handshakeInfo), key('acceptor'));
-  const refusal = isRequest ? undefined : local.hooks.onPeerInfo(to, info, true);
+  const refusal = refusalOfRelease(remote.id, info) ?? (isRequest ? undefined : local.hooks.onPeerInfo(to, info, true));
   // A query returns the peer's info even on a mismatch, because the caller wants to see what
   // differs.
   if (refusal !== undefined && !isQuery) throw refusal;
@@ -159,7 +161,8 @@ export async function acceptHandshake(frames: FrameSocket, local: LocalIdentity)
   const info = decodeHandshakeInfo(expect(await frames.nextFrame(), FRAME.handshakeInfo), key('dialler'));
   frames.write([encodeHandshakeInfo(local.hooks.localInfo(hello.from, false), key('acceptor'))]);
   // The sender of a request does not become a peer. The leader checks it before it lists it.
-  const refusal = isRequest ? undefined : local.hooks.onPeerInfo(hello.from, info, false);
+  const refusal =
+    refusalOfRelease(hello.from, info) ?? (isRequest ? undefined : local.hooks.onPeerInfo(hello.from, info, false));
   if (info.isQuery) return undefined;
   if (refusal !== undefined) throw refusal;
   // This comes last, so that a server with a different member list can see the difference.
@@ -227,10 +230,30 @@ function wrongServer(wanted: ServerId, found: ServerId): PeerError {
 function commonVersion(ours: VersionRange, theirs: VersionRange): number {
   const version = Math.min(ours.max, theirs.max);
   if (version >= Math.max(ours.min, theirs.min)) return version;
-  throw new PeerError(
+  throw tooFarApart(`one supports peer protocol ${rangeText(ours)}, the other ${rangeText(theirs)}`);
+}
+
+/** Releases 0.4 to 0.12 offer the same protocol version as 0.13, but lack parts of it. */
+function refusalOfRelease(from: ServerId, { release }: HandshakeInfo): PeerError | undefined {
+  // A probe by a restore states no release.
+  return OLD_RELEASE.test(release) ? tooFarApart(`${describeServer(from)} runs release ${release}`) : undefined;
+}
+
+function tooFarApart(evidence: string): PeerError {
+  return new PeerError(
     'VERSION_MISMATCH',
-    `no common peer protocol version: one server supports ${rangeText(ours)}, the other ${rangeText(theirs)}. Upgrade the older server, one protocol version at a time`,
+    `the releases of the two servers are too far apart for a rolling upgrade (${evidence}): stop all servers, and then start them with the new release`,
   );
+}
+
+/** Replaces a refusal of the protocol version, whose advice may be that of an old release. */
+function expectChallenge(frame: Buffer, ours: VersionRange): FrameCursor {
+  try {
+    return expect(frame, FRAME.challenge);
+  } catch (error) {
+    if (!(error instanceof PeerError) || error.code !== 'VERSION_MISMATCH') throw error;
+    throw tooFarApart(`the dialled server does not support peer protocol ${rangeText(ours)}`);
+  }
 }
 
 function rangeText({ min, max }: VersionRange): string {
