@@ -24,7 +24,6 @@ function overviewOf(members: readonly Partial<MemberOverview>[], fields: Partial
 describe('a member', () => {
   it.each<[string, Partial<MemberOverview>]>([
     ['follower', UP],
-    ['follower', { absence: 'noResponse' }],
     ['follower', { absence: 'noResponse', health: health(true) }],
     ['no response', { absence: 'noResponse', health: health(false) }],
     ['no response', { absence: 'noResponse' }],
