@@ -15,7 +15,7 @@ import {
   snapshotZxidOf,
   TEMPORARY_SUFFIX,
 } from './base/format.js';
-import { finishGitIgnore, GIT_IGNORE_FILE, prepareGitIgnore } from './directory/git-ignore.js';
+import { GIT_IGNORE_FILE, writeGitIgnore } from './directory/git-ignore.js';
 import { createHardState, HARD_STATE_ZERO } from './directory/hard-state-file.js';
 import {
   LOST_DIRECTORY_ADVICE,
@@ -83,7 +83,6 @@ async function lockAndOpen(directory: string, options: DataFolderOptions): Promi
     if (lock.weakness !== undefined) options.onUnguarded?.(weakLockWarning(directory, lock.weakness));
     await checkFiles(directory);
     await identify(directory, options);
-    await finishGitIgnore(directory);
     return new FileLogStore({ ...options, folder: directory, release: () => lock.release() });
   } catch (error) {
     await lock.release();
@@ -103,7 +102,7 @@ function weakLockWarning(directory: string, why: string): string {
 /** Creates the directory if it is missing, and checks that it is writable. */
 export async function prepareDirectory(directory: string): Promise<void> {
   try {
-    if (await makeDirectories(directory)) await prepareGitIgnore(directory);
+    if (await makeDirectories(directory)) await writeGitIgnore(directory);
     if (!(await stat(directory)).isDirectory()) throw notADirectory(directory);
     await checkDirectory(directory);
   } catch (error) {

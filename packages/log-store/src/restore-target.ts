@@ -13,7 +13,6 @@ import {
   sequenceOf,
   snapshotZxidOf,
 } from './base/format.js';
-import { finishGitIgnore } from './directory/git-ignore.js';
 import { readHardState } from './directory/hard-state-file.js';
 import { type FolderIdentity, refuseInvalidIdentity, writeIdentity } from './directory/identity.js';
 import { nodeDisk } from './disk/node-disk.js';
@@ -121,7 +120,6 @@ export class RestoreTarget {
    */
   async commit(): Promise<string | undefined> {
     const aside = await swapData(this.#disk, this.folder);
-    await finishGitIgnore(this.folder);
     // Sync the parent, because the data directory may be new. A user who cannot read the parent did
     // not create it, so ignore errors.
     await this.#disk.syncFolder(dirname(this.folder)).catch(() => undefined);

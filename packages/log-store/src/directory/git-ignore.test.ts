@@ -43,7 +43,7 @@ it('hides it in an npm project that becomes a repository later', async () => {
 it('hides a directory whose first start ended before it had an identity', async () => {
   git('init');
   await readServerId(directory);
-  expect(await readdir(directory)).toEqual(['.gitignore.tmp']);
+  expect(await readdir(directory)).toEqual(['.gitignore']);
   await startAndStop();
   expect(untracked()).toBe('');
 });
@@ -86,14 +86,9 @@ it('starts again after rm -rf DIR/*', async () => {
   expect(untracked()).toBe('');
 });
 
-it.each([
-  ['writeFile', 'first'],
-  ['writeFile', 'second'],
-  ['rename', 'second'],
-] as const)('starts without the file if %s fails in the %s step', async (call, step) => {
+it('starts without the file if it cannot be written', async () => {
   await writeFile(join(root, 'package.json'), '{}');
-  if (step === 'second') await readServerId(directory);
-  failOnce(call, join(directory, '.gitignore'), 'EIO');
+  failOnce('writeFile', join(directory, '.gitignore'), 'EIO');
   await (await openDataFolder(directory, self)).close();
   expect(await readdir(directory)).not.toContain('.gitignore');
 });

@@ -1,14 +1,6 @@
 import { mkdir, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import {
-  finishGitIgnore,
-  prepareGitIgnore,
-  renameFile,
-  lockFolder,
-  LogStoreError,
-  nodeDisk,
-  type FolderLock,
-} from '@zkl/log-store';
+import { writeGitIgnore, renameFile, lockFolder, LogStoreError, nodeDisk, type FolderLock } from '@zkl/log-store';
 import { BackupError, unusable } from './backup-error.js';
 import { readBackupHead } from './backup-file.js';
 import { prunable, followPath, isFollowFolder, listFollowFiles } from './follow-files.js';
@@ -39,8 +31,7 @@ export class FollowFolder implements AsyncDisposable {
 
   /** Creates the directory if needed, and locks it. @throws BackupError */
   static async open(folder: string): Promise<FollowFolder> {
-    if ((await mkdir(folder, { recursive: true, mode: 0o700 })) !== undefined) await prepareGitIgnore(folder);
-    await finishGitIgnore(folder);
+    if ((await mkdir(folder, { recursive: true, mode: 0o700 })) !== undefined) await writeGitIgnore(folder);
     const foreign = (await readdir(folder)).find((name) => !HARMLESS.test(name) && !UNFINISHED.test(name));
     if (foreign !== undefined && !(await isFollowFolder(folder))) {
       throw unusable(`${folder} contains other files, such as ${foreign}: use a new or empty directory`);
