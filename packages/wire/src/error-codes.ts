@@ -61,8 +61,8 @@ export const ERROR_CODES = {
   INVALID_ACL: reserved(rejected(-114, RESERVED)),
   NO_AUTH: rejected(-102, 'The caller lacks permission for this operation: check "zkl whoami" and the access policy.'),
   AUTH_FAILED: rejected(-115, 'The session secret is wrong: use the secret that the session was opened with.'),
-  // This code fails a whole call or stream and never appears in the reply to an operation, so older
-  // clients need no substitute for it (see ERROR_CODES_EDITION).
+  // This code fails a whole call or stream and never appears in the reply to an operation, so it
+  // does not depend on ERROR_CODES_EDITION.
   CREDENTIALS_REFUSED: retryable(0, 'The bearer token or certificate was rejected: run "zkl whoami" to see why.'),
   QUOTA_EXCEEDED: rejected(-125, 'The write would exceed the quota of a subtree: delete data, or raise the quota.'),
   VALUE_TOO_LARGE: rejected(

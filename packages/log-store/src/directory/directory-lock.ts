@@ -30,8 +30,7 @@ interface Holder {
  * The lock has three parts, and none of them outlasts the process:
  *
  * 1. A system-wide name derived from the directory's device and inode. On Linux it is an abstract
- *    socket, which is exclusive within one network namespace; on Windows it is a named pipe. Older
- *    releases take this lock too.
+ *    socket, which is exclusive within one network namespace; on Windows it is a named pipe.
  * 2. A socket inside the directory (`acquireLockSocket`), which other containers can see.
  * 3. A file that names the holder, for operators and as a fallback where neither of the others is
  *    available.
