@@ -12,7 +12,6 @@ x-server: &server
     ZKL_MEMBERS: 1=zkl-1:7001,2=zkl-2:7001,3=zkl-3:7001
     # Use the id of the member that has this container's host name.
     ZKL_SERVER_ID: hostname
-    ZKL_INITIAL_CLUSTER_STATE: unanimous
     # Open access: every client may do everything.
     ZKL_REQUIRE_POLICY: 'false'
     ZKL_ADMIN_ADDRESS: 127.0.0.1:7070

@@ -7,9 +7,9 @@ members:
   3: db3.example:7001
 # The machine named db2 runs server 2. If host names do not match the members, give the number.
 serverId: hostname
-# `unanimous` starts a new cluster when all initial members are running and empty. Afterwards this
-# must be `existing`, so that servers that have lost all their disks wait for a restore.
-initialClusterState: unanimous
+# Uncomment this once the cluster has started, if servers that have all lost their disks should wait
+# for a restore instead of starting an empty cluster.
+# initialClusterState: existing
 host: '*'
 # Health checks and metrics, without authentication. For a remote Prometheus, use "*:7070".
 adminAddress: 127.0.0.1:7070

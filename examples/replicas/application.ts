@@ -33,7 +33,6 @@ export async function startReplica(
     serverId: id,
     members,
     dataDir,
-    initialClusterState: 'unanimous',
     childProcess: true,
     logger: false,
   });

@@ -2,13 +2,11 @@
 /** Checks the files that are made from the chart: the manifests, the package and the alerts. */
 import { appendFileSync, cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { pageOf, PROBLEMS } from '@zkl/client-sdk/internal/problems';
+import { pageOf } from '@zkl/client-sdk/internal/problems';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { fileWith } from '../auth/support.js';
 import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { startServer } from '../support/cluster.js';
-import { scrape } from '../monitoring/support.js';
 import { hasHelm, helm, podsOf, render } from './render-chart.js';
 import { readSource, ROOT, run, succeeds } from './support.js';
 
@@ -96,33 +94,6 @@ describe.skipIf(!hasHelm())('files from the chart (need helm)', () => {
       parse(readSource('deploy/monitoring/alerts.yaml')),
       { groups: [expect.objectContaining({ name: 'zkl-jobs' })] },
     ]);
-  });
-
-  it.skipIf(!succeeds('command -v promtool'))('ZklMayBootstrap fires once its own cluster has data', async () => {
-    await using cleanup = new Cleanup();
-    const { baseUrl } = await startServer(cleanup);
-    const empty = Number(/^zkl_znodes\S* (\d+)/m.exec(await scrape(baseUrl))![1]);
-    const [rules] = await rulesOf({ monitoring: { podMonitor: true } });
-    const alert = {
-      exp_labels: { cluster_id: 'coordination', severity: 'warning' },
-      exp_annotations: {
-        summary: 'coordination: would start empty after losing its volumes. Set bootstrap: false',
-        description: `${PROBLEMS.ZklMayBootstrap.remedy} \`zkl status\` shows the details.`,
-        runbook_url: pageOf('ZklMayBootstrap'),
-      },
-    };
-    const test = {
-      interval: '1m',
-      input_series: [
-        { series: 'zkl_znodes{cluster_id="coordination"}', values: `${empty}+0x30 ${empty + 1} ${empty}+0x30` },
-        { series: 'zkl_znodes{cluster_id="other"}', values: '100+0x60' },
-      ],
-      alert_rule_test: [
-        { alertname: 'ZklMayBootstrap', eval_time: '30m', exp_alerts: [] },
-        { alertname: 'ZklMayBootstrap', eval_time: '60m', exp_alerts: [alert] },
-      ],
-    };
-    expect(await testRules(rules, test)).toContain('SUCCESS');
   });
 
   it.skipIf(!succeeds('command -v promtool'))('ZklCronJobFails fires while the last run has no success', async () => {

@@ -36,7 +36,6 @@ describe('a cluster whose members change', () => {
     expect(list.failuresTolerated).toBe(2);
     expect(list.members.map(({ health }) => health?.counts)).toEqual([true, true, true, true, true]);
     expect(list.members.map(({ mayBootstrap }) => mayBootstrap)).toEqual([true, false, false, false, false]);
-    expect(cluster.log.events('may_bootstrap').map((line) => line['serverId'])).toEqual([1]);
 
     // The leader is removed too, through a server that is itself removed.
     await changing.rpc(2).removeMembers({ serverIds: [1, 2] });

@@ -40,7 +40,7 @@ export class ChangingCluster {
    */
   async run(id: number, options: TestServerOptions = {}): Promise<ZklServer> {
     const { cluster } = this;
-    if (id in this.#initial) return cluster.start(id, { members: this.#initial, ...options });
+    if (id in this.#initial) return cluster.start(id, this.#initialOptions(id, options));
     const advertise = (cluster.members[id] ??= `127.0.0.1:${await freePort()}`);
     const join = [...cluster.servers.keys()].filter((other) => other !== id).map((other) => cluster.members[other]!);
     return cluster.start(id, {
@@ -50,6 +50,22 @@ export class ChangingCluster {
       advertise,
       ...options,
     });
+  }
+
+  /** Lets others join a single server without a restart, as a local cluster and the chart do. */
+  #initialOptions(id: number, options: TestServerOptions): TestServerOptions {
+    const members = this.#initial;
+    if (Object.keys(members).length > 1) return { members, ...options };
+    const dependencies = {
+      restartsAsExisting: true,
+      ...(options.dependencies ?? this.cluster.optionsOf(id).dependencies),
+    };
+    return {
+      members,
+      initialClusterState: this.cluster.ids.length > 1 ? 'existing' : 'auto',
+      ...options,
+      dependencies,
+    };
   }
 
   /** Returns a ClusterService client for one server. */

@@ -31,7 +31,7 @@ describe('the first server of a grown cluster that loses its disk', () => {
     const { cluster } = changing;
     await cluster.wipe([1]);
     // The server's wait for its peers ends with the first handshake, so a long limit costs nothing.
-    await changing.run(1, { dependencies: { bounds: { peers: { redialMaxMs: 5_000 } } } });
+    await changing.run(1, { initialClusterState: 'auto', dependencies: { bounds: { peers: { redialMaxMs: 5_000 } } } });
     await cluster.untilConverged();
     await expectDataOn(changing, 1);
 
@@ -65,7 +65,7 @@ describe('the first server of a grown cluster that loses its disk', () => {
     await cluster.kill();
     await cluster.wipe([1]);
     await (
-      await changing.run(1)
+      await changing.run(1, { initialClusterState: 'auto' })
     ).ready;
     await Promise.all([2, 3].map((id) => changing.run(id)));
     await cluster.log.untilMessage('claimed', 'set initialClusterState to "existing"');

@@ -39,7 +39,7 @@ test('a server joins a new cluster that it reaches in its first moments', async 
   const advertise = (cluster.members[2] = `127.0.0.1:${await freePort()}`);
   const joining = cluster.start(2, { serverId: undefined, members: undefined, join: [members[1]!], advertise });
   await cluster.log.untilMessage('waits_to_join', 'cannot join yet');
-  await Promise.all([cluster.start(1, { members }), joining]);
+  await Promise.all([cluster.start(1, { members, dependencies: { restartsAsExisting: true } }), joining]);
   expect(cluster.log.messages('joined')).toEqual(['joined the cluster as server 2']);
 });
 

@@ -333,23 +333,6 @@ export const DRILLS: Record<ProblemName, (site: DrillSite) => Promise<Incident>>
     };
   },
 
-  async ZklMayBootstrap(site) {
-    await site.serve(3, '--initial-cluster-state', 'unanimous');
-    expect((await site.zkl('status')).stderr).not.toContain('ZklMayBootstrap');
-    // A lock leaves no znode behind.
-    expect((await site.zkl('lock', '/lock', '--', 'true')).code).toBe(0);
-    expect((await site.zkl('members')).stderr).toContain('ZklMayBootstrap');
-    return {
-      expected: { servers: [1, 2, 3], message: /still unanimous/ },
-      repair: async (problem) => {
-        for (const id of problem.servers) {
-          await site.paste(problem, 'zkl status --wait');
-          await site.restart(id, '--initial-cluster-state', 'existing');
-        }
-      },
-    };
-  },
-
   async ZklLevelBehind(site) {
     const cluster = await planCluster(site.cleanup, 1);
     site.endpoints = cluster.endpoints;

@@ -94,8 +94,7 @@ describe('alerts and the problems of `zkl status`', () => {
     const { severity, remedy } = PROBLEMS[name];
     const alert = alertOf(name);
     expect(sections.get(name)?.toLowerCase()).toMatch(new RegExp(`^${severity}`));
-    // The chart's tests cover its own alert.
-    expect(sections.get(name)?.includes('no alert')).toBe(alert === undefined && name !== 'ZklMayBootstrap');
+    expect(sections.get(name)?.includes('no alert')).toBe(alert === undefined);
     if (alert === undefined) return;
     expect(alert.labels.severity).toBe(severity);
     expect(alert.annotations.description).toBe(`${remedy} \`zkl status\` shows the details.`);

@@ -1,6 +1,4 @@
 // `zkl status` must stay quiet on a healthy cluster, and pace its restart safely.
-import { readFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import { withLock, type Client } from '@zkl/client-sdk';
 import { expect, it } from 'vitest';
 import { temporaryFolder, zkl } from '../cli/run-zkl.js';
@@ -64,7 +62,6 @@ it('a local cluster is quiet, until a server stops', async () => {
   });
   await zkl(['cluster', 'restart', ...at]);
   await zkl(['cluster', 'kill', '3', ...at]);
-  expect(await readFile(join(folder.path, 'server-1.log'), 'utf8')).not.toContain('bootstrap_enabled');
   await until(async () =>
     (await zkl(['status', ...at])).stderr.includes('Start it with `zkl cluster restart 3 --data-dir '),
   );

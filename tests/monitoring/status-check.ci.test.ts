@@ -17,6 +17,18 @@ import { storeJob } from '../support/stored-job.js';
 import { until } from '../support/until.js';
 import { scrape } from './support.js';
 
+/** A server with a policy and the problem ZklClientLimited, whose remedy has a command. */
+async function startWithProblem(cleanup: Cleanup) {
+  const guarded = await startGuarded(cleanup, { limits: { watchesMax: 10 } });
+  const client = cleanup.use(createClient({ endpoints: [guarded.baseUrl], credentials: { token: tokenOf('ops') } }));
+  for (let at = 0; at < 20; at++) {
+    const events = client.watch(`/watched-${at}`)[Symbol.asyncIterator]();
+    events.next().catch(() => undefined);
+  }
+  await until('a refusal', () => guarded.events('client_limited').length > 0);
+  return guarded;
+}
+
 it('shows paths only with `read`, and counts only with `observe`', async () => {
   await using cleanup = new Cleanup();
   const policy = POLICY.replace('cluster:\n', 'cluster:\n  - { to: app, allow: [observe] }\n');
@@ -41,7 +53,7 @@ it('shows paths only with `read`, and counts only with `observe`', async () => {
 
 it('`members` keeps problems off its standard output, and asks for them only with `observe`', async () => {
   await using cleanup = new Cleanup();
-  const { baseUrl, log } = await startGuarded(cleanup, { initialClusterState: 'unanimous' });
+  const { baseUrl, log } = await startWithProblem(cleanup);
   const membersAs = async (name: string) =>
     zkl(['members', '--endpoints', baseUrl, '--token-file', await fileWith(cleanup, tokenOf(name))]);
   const [reader, ops] = await Promise.all([membersAs('reader'), membersAs('ops')]);
@@ -50,14 +62,14 @@ it('`members` keeps problems off its standard output, and asks for them only wit
   expect(ops).toMatchObject({
     code: 0,
     stdout: reader.stdout,
-    stderr: expect.stringContaining('ZklMayBootstrap') as unknown,
+    stderr: expect.stringContaining('ZklClientLimited') as unknown,
   });
 });
 
 it('`status` keeps problems out of a pipe, unless it has --check', { tags: 'slow' }, async () => {
   await using cleanup = new Cleanup();
   const cluster = await planCluster(cleanup, 3);
-  await cluster.serve([1, 2]);
+  await cluster.serve([1, 2], { initialClusterState: 'always' });
   const status = ['status', '--endpoints', cluster.endpoints.join(',')];
   const [plain, check] = await Promise.all([zkl(status), zkl([...status, '--check'])]);
   const linesWith = (text: string | RegExp) => plain.stdout.split('\n').filter((line) => line.match(text));
@@ -70,7 +82,7 @@ it('`status` keeps problems out of a pipe, unless it has --check', { tags: 'slow
 
 it('a remedy names the cluster and the credentials that the flags named', async () => {
   await using cleanup = new Cleanup();
-  const { baseUrl } = await startGuarded(cleanup, { initialClusterState: 'unanimous' });
+  const { baseUrl } = await startWithProblem(cleanup);
   const flags = ['--endpoints', baseUrl, '--token-file', await fileWith(cleanup, tokenOf('ops'))];
   await zkl(['delete', '-R', '/top', ...flags]);
   const [status, history, shell] = await Promise.all([
@@ -78,9 +90,9 @@ it('a remedy names the cluster and the credentials that the flags named', async 
     zkl(['history', '/top', ...flags]),
     zkl(flags, { stdin: 'status\n' }),
   ]);
-  expect(status.stderr).toContain(`\`zkl status --wait ${flags.join(' ')}\``);
+  expect(status.stderr).toContain(`\`zkl clients ${flags.join(' ')}\``);
   expect(history.stderr).toContain(` ${flags.join(' ')}\` restores the subtree`);
-  expect(shell.stderr).toContain('`zkl status --wait`');
+  expect(shell.stderr).toContain('`zkl clients`');
 });
 
 it('a server at its limit on connections is not taken for a cluster without a leader', async () => {
@@ -102,7 +114,7 @@ it(
   { tags: 'slow' },
   async () => {
     await using cleanup = new Cleanup();
-    const { baseUrl } = await startGuarded(cleanup, { initialClusterState: 'unanimous' });
+    const { baseUrl } = await startGuarded(cleanup);
     const withToken = (token: string) => cleanup.use(createClient({ endpoints: [baseUrl], credentials: { token } }));
     const sessions = [await withToken(tokenOf('ops')).session(), await withToken(tokenOf('ops')).session()];
     // The consumers of two queues wait first, and in opposite orders.
@@ -135,7 +147,7 @@ it(
 
 it('a remedy names the cluster of a variable, except in the lines that scripts read', async () => {
   await using cleanup = new Cleanup();
-  const { baseUrl } = await startGuarded(cleanup, { initialClusterState: 'unanimous' });
+  const { baseUrl } = await startWithProblem(cleanup);
   const environment = { ZKL_ENDPOINTS: baseUrl, ZKL_TOKEN: tokenOf('ops') };
   await zkl(['put', '/a', '1'], { environment });
   const [plain, check, json] = await Promise.all([
@@ -144,7 +156,7 @@ it('a remedy names the cluster of a variable, except in the lines that scripts r
     zkl(['status', '--check', '--json'], { environment }),
   ]);
   for (const { stderr } of [plain, check]) expect(stderr).toContain(` --endpoints ${baseUrl}\``);
-  for (const { stdout } of [check, json]) expect(stdout).toMatch(/`zkl status --wait[\w -]*`/);
+  for (const { stdout } of [check, json]) expect(stdout).toMatch(/`zkl clients`/);
   expect(JSON.stringify([plain, check, json])).not.toContain(tokenOf('ops'));
 });
 
@@ -159,22 +171,6 @@ it('fails without a server whatever is ignored, and rejects an unknown name', as
   expect(check.json()[1]).toMatchObject({ ignored: ['ZklNoLeader'], notChecked: [{ reason: 'no server responds' }] });
   expect(wait.stderr).toContain('after 500 ms, still waiting for');
   expect(unknown.stderr).toContain('no problem named "toString"');
-});
-
-it.each([
-  ['unanimous', 1],
-  ['always', 1],
-  ['auto', 0],
-] as const)('with %s, a server logs %i warning for each run with data', async (initialClusterState, count) => {
-  await using cleanup = new Cleanup();
-  const cluster = await planCluster(cleanup, 1, { initialClusterState });
-  const warnings = (): number => cluster.log.events('bootstrap_enabled').length;
-  await cluster.serve([1]);
-  expect(warnings()).toBe(0);
-  for (const path of ['/a', '/b']) await cluster.client().create(path);
-  expect(warnings()).toBe(count);
-  await cluster.serve([1]);
-  expect(warnings()).toBe(2 * count);
 });
 
 it('`--check` finds a full disk that is too slow for the first overview', async () => {

@@ -9,7 +9,7 @@ import { Site } from './support.js';
 it('a server with a lost disk does not elect a recovering member that never became a voter', async () => {
   await using cleanup = new Cleanup();
   const site = await Site.of(cleanup, 3);
-  await site.serve([1, 2]);
+  await site.serve([1, 2], { initialClusterState: 'always' });
   await site.create('/early');
   let killed: Promise<void> | undefined;
   const logger = site.log.on('serving', () => void (killed ??= site.kill([3])));

@@ -238,7 +238,7 @@ it(
   async () => {
     await using cleanup = new Cleanup();
     const cluster = await planCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
-    for (const id of [1, 2]) await cluster.start(id);
+    for (const id of [1, 2]) await cluster.start(id, { initialClusterState: 'always' });
     const client = cluster.client({ timeoutMs: PATIENCE_MS });
     expect(await client.put('/a/b', 'x')).toMatchObject({ created: true });
     expect((await client.cluster.level()).level).toBeLessThan(3);

@@ -1,6 +1,6 @@
 /**
  * Plays the scenarios in which one lost disk loses a write. The server's real `BootstrapGuard`
- * decides whether the wiped server may bootstrap. All other servers run with `auto`.
+ * decides whether the wiped server may bootstrap. The other servers have no guard.
  */
 import { readFileSync } from 'node:fs';
 import { formatZxid } from '@zkl/consensus';
@@ -39,9 +39,8 @@ function play(script: string, state: string): { story: Story; output: string[] }
     id: wiped,
     membership: { ids: members },
     logStore: {},
-    isForced: false,
+    isForced: state === 'always',
     isExisting: state === 'existing',
-    isUnanimous: state === 'unanimous',
   });
   const joinsExisting = (): boolean => guard.knowsOfCluster || guard.waitsFor !== undefined;
   story.cluster.server(wiped).options = { emptyFolderVotes: 'auto', joinsExisting };
@@ -86,14 +85,14 @@ const CASES = [
 ];
 
 describe.each(CASES)('$name', ({ script }) => {
-  it('with "auto", a read misses the committed write', () => {
-    const { output } = play(script, 'auto');
+  it('with "always", a read misses the committed write', () => {
+    const { output } = play(script, 'always');
     expect(output).toContain(`3 commits up to ${WRITE}`);
     expect(output).toContain('2 is leading, serving epoch 2');
     expect(output).toContain('read 2 is answered at 0x0');
   });
 
-  it.each(['unanimous', 'existing'])('with "%s", the read is refused and all servers get the write', (state) => {
+  it.each(['auto', 'existing'])('with "%s", the read is refused and all servers get the write', (state) => {
     expectNoLoss(play(script, state));
   });
 });

@@ -89,6 +89,7 @@ describe.skipIf(process.platform === 'win32')('a child', () => {
   it('joins a cluster and leaves it', async () => {
     const peerSecret = 'the secret of these servers';
     await using cluster = await Cluster.start(1, { peerSecret });
+    await cluster.serve([1], { initialClusterState: 'existing' });
     await using cleanup = new Cleanup();
     const advertise = (await membersOf(1))[1];
     const { server } = await start(cleanup, { join: cluster.endpoints, advertise, peerSecret, port: undefined });

@@ -9,6 +9,9 @@ import { Cleanup } from '../support/cleanup.js';
 import { type Cluster, planCluster, quickExit, type TestServerOptions } from '../support/cluster.js';
 import { NEVER_MS, PATIENCE_MS, until } from '../support/until.js';
 
+/** Starts a cluster although an initial member is missing. */
+const BY_MAJORITY = { initialClusterState: 'always' } as const;
+
 /** Copies the data directory of a stopped server, or puts such a copy back. */
 async function copy(cluster: Cluster, from: number | string, to: number | string): Promise<void> {
   await rm(cluster.path(to), { recursive: true, force: true });
@@ -155,7 +158,7 @@ describe.concurrent('new servers', () => {
   it('a new standalone server serves nothing and exits if a running cluster lists it as a member', async () => {
     await using cleanup = new Cleanup();
     const cluster = await planCluster(cleanup, 3, quickExit());
-    await cluster.serve([1, 2]);
+    await cluster.serve([1, 2], BY_MAJORITY);
     const held = quickExit(NEVER_MS);
     const alone = await cluster.start(3, { ...held, members: { 3: cluster.members[3]! } });
     await cluster.log.untilLoggedBy('claimed', 3);
@@ -205,11 +208,8 @@ describe.concurrent('empty servers that start before the server with data', () =
     await cluster.stop([1, 2, 3]);
     await cluster.wipe([1, 2]);
     cluster.log.clear();
-    // New servers wait six election timeouts for a silent peer. Make that long enough for a busy
-    // machine.
-    const timing = { electionTimeoutMs: 2_000 };
-    await Promise.all([1, 2].map((id) => cluster.start(id, { timing })));
-    await cluster.start(3, { timing });
+    await Promise.all([1, 2].map((id) => cluster.start(id)));
+    await cluster.start(3);
     await cluster.log.untilLoggedBy('begins_nothing', 1, 2);
     expect(cluster.log.events('serving')).toEqual([]);
   });
@@ -221,7 +221,7 @@ describe.concurrent('servers with conflicting configurations', () => {
     const [cluster, other] = [await planCluster(cleanup, 3, quickExit()), await planCluster(cleanup, 3, quickExit())];
     await cluster.serve([1, 2, 3]);
     const members = { ...other.members, 3: cluster.members[3]! };
-    const others = await Promise.all([1, 2].map((id) => other.start(id, { members })));
+    const others = await Promise.all([1, 2].map((id) => other.start(id, { ...BY_MAJORITY, members })));
     await Promise.all(others.map((server) => server.ready));
     await cluster.log.untilLoggedBy('peer_refused', 3);
     for (let round = 0; round < 5; round += 1) {
@@ -234,7 +234,7 @@ describe.concurrent('servers with conflicting configurations', () => {
   it('a server with a different limit exits and names both values, while the others keep serving', async () => {
     await using cleanup = new Cleanup();
     const cluster = await planCluster(cleanup, 3, quickExit());
-    await cluster.serve([1, 2]);
+    await cluster.serve([1, 2], BY_MAJORITY);
     const end = await exitOf(cluster, 3, { limits: { valueBytesMax: 2_048 } });
     expect(end).toMatchObject({ code: 'CONFIGURATION' });
     expect(String(end)).toMatch(/limits\.valueBytesMax is 2048 on server 3 and 1048576 on server [12]/);
@@ -260,7 +260,9 @@ describe.concurrent('servers with conflicting configurations', () => {
       await using cleanup = new Cleanup();
       const cluster = await planCluster(cleanup, 5, quickExit());
       const members = (ids: number[]) => Object.fromEntries(ids.map((id) => [id, cluster.members[id]!]));
-      const servers = await Promise.all(first.map((id) => cluster.start(id, { members: members(list) })));
+      const servers = await Promise.all(
+        first.map((id) => cluster.start(id, { ...BY_MAJORITY, members: members(list) })),
+      );
       await Promise.all(servers.map((server) => server.ready));
       const end = await exitOf(cluster, late, { members: members(other) });
       expect(end).toMatchObject({ code: 'CONFIGURATION' });

@@ -26,7 +26,6 @@ test.each([
       serverId,
       members,
       dataDir: join(directory, `${serverId}`),
-      initialClusterState: 'unanimous',
       timing: { electionTimeoutMs: ELECTION_TIMEOUT_MS },
       logger: false,
       ...(files && { tls: { mode: 'required', peers: 'required', ...files } }),

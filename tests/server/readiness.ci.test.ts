@@ -8,7 +8,7 @@ import { until } from '../support/until.js';
 const peerSecret = 'the secret of these servers';
 
 it('keeps the quorum when each disk is replaced as soon as the previous server is ready', async () => {
-  await using cluster = await Cluster.start(3, { initialClusterState: 'unanimous' });
+  await using cluster = await Cluster.start(3);
   const client = cluster.client();
   await client.create('/kept');
   for (const id of cluster.ids) {
@@ -36,12 +36,12 @@ it('starts a server that joins while a voter is down, but fails both probes unti
   expect([await probe(), server.status().ready]).toEqual([200, true]);
 });
 
-it('with "unanimous", bootstraps only when the last initial member runs', async () => {
+it.each(['auto', 'unanimous'] as const)('with "%s", bootstraps only when all initial members run', async (state) => {
   await using cleanup = new Cleanup();
-  const cluster = await planCluster(cleanup, 3, { initialClusterState: 'unanimous' });
+  const cluster = await planCluster(cleanup, 3, { initialClusterState: state });
   for (const id of [1, 2]) await cluster.start(id);
-  // The same two servers with the default setting show how long a bootstrap would have taken.
-  const control = await planCluster(cleanup, 3);
+  // The same two servers with "always" show how long a bootstrap would have taken.
+  const control = await planCluster(cleanup, 3, { initialClusterState: 'always' });
   for (const id of [1, 2]) await control.start(id);
   await control.client().create('/written');
   for (const server of cluster.running) {

@@ -7,7 +7,7 @@ import { PeerLinks } from '../support/peer-links.js';
 import { membersOf } from '../support/ports.js';
 import { until } from '../support/until.js';
 
-/** Spares the first servers the wait for the absent ones, which takes six election timeouts. */
+/** Lets the first servers start the cluster without the absent ones. */
 const AT_ONCE = { initialClusterState: 'always' } as const;
 
 function hasMet({ log }: Cluster, id: number): boolean {
@@ -27,7 +27,8 @@ const MEETINGS: Record<string, (cluster: Cluster, links: PeerLinks) => Promise<v
   'connected before there was any data': async (cluster, links) => {
     links.cut([2], [3]);
     await links.start([3], AT_ONCE);
-    await links.start([1, 2]);
+    await links.start([1]);
+    await links.start([2], AT_ONCE);
     await cluster.log.untilLoggedBy('peer_up', 1);
     links.heal();
     links.cut([1], [3]);
@@ -60,7 +61,7 @@ describe.each(Object.entries(MEETINGS))('an empty server that %s', (_, meet) => 
   });
 });
 
-test('two of three servers start a new cluster after one has reached an old one by a stale address', async () => {
+test('a new cluster starts after one of its servers has reached an old one by a stale address', async () => {
   await using cleanup = new Cleanup();
   const cluster = await planCluster(cleanup, 3, { timing: { tickMs: 10, heartbeatMs: 25, electionTimeoutMs: 300 } });
   const old = { ...cluster.members, ...(await membersOf(1)) };
@@ -69,8 +70,8 @@ test('two of three servers start a new cluster after one has reached an old one 
   await cluster.start(1);
   await until(() => cluster.server(1).status().notServing.includes('there is data on servers 2, 3'));
   await cluster.wipe([2, 3]);
-  await cluster.start(2);
-  await cluster.untilUp([1, 2]);
+  await cluster.serve([2, 3]);
+  await cluster.untilUp();
   expect(await cluster.client().exists('/old')).toBeUndefined();
 });
 

@@ -76,9 +76,14 @@ export interface ServerDependencies {
   readonly telemetry?: Telemetry | undefined;
   /**
    * The server belongs to a local or a test cluster, whose tool chooses `initialClusterState` at
-   * each start. It gets no warning about that option. Default: false.
+   * each start. It implies `restartsAsExisting`. Default: false.
    */
   readonly isForDevelopment?: boolean | undefined;
+  /**
+   * The launcher gives this server `initialClusterState: existing` once the cluster has grown.
+   * The only initial member may then admit others without a restart. Default: false.
+   */
+  readonly restartsAsExisting?: boolean | undefined;
   /** How often watched files are read, in milliseconds. Default: every 10 s. */
   readonly reloadEveryMs?: number | undefined;
   /** Overrides internal queue limits and delays. Default: the production values. */

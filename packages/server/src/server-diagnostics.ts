@@ -1,7 +1,6 @@
 import { create } from '@bufbuild/protobuf';
 import { DiagnosticsSchema, type Diagnostics, type Refusal } from '@zkl/protocol';
 import { LatestResult } from './base/latest-result.js';
-import { unsafeClusterState } from './bootstrap-warning.js';
 import { diskSpaceOf } from './metrics/disk-metrics.js';
 import { isTroubled } from './replica/digests/digest-checker.js';
 import { directoryFaultOf } from './replica/directory-fault.js';
@@ -40,7 +39,6 @@ export function diagnosticsReader(context: RunContext, layers: DataLayers): () =
       inodes: space?.inodes ?? 0,
       directoryFault,
       pendingWriteMs: logStore.pendingWriteMs ?? 0,
-      unsafeClusterState: unsafeClusterState(context, layers.replica) ?? '',
       isForDevelopment: dependencies.isForDevelopment === true,
       stateDiverged: isTroubled(context.stateMemory),
       authorityExpiresAtMs: context.tls().authorityExpiresAtMs ?? 0,

@@ -1,6 +1,5 @@
 import type { NodeStatus } from '@zkl/consensus';
 import type { ResyncOptions } from './replica/resync.js';
-import { warnOfBootstrap } from './bootstrap-warning.js';
 import { composeServer, type ServerParts } from './compose-server.js';
 import { ServerError } from './base/server-error.js';
 import { Conditions } from './metrics/conditions.js';
@@ -33,7 +32,6 @@ export class ServerRun {
   private constructor(context: ServerContext, parts: ServerParts) {
     this.parts = parts;
     this.#context = context;
-    warnOfBootstrap(context, parts.replica);
     this.conditions = new Conditions({
       logger: context.logger,
       dataFolder: context.options.dataFolder,

@@ -27,3 +27,12 @@ test.each([false, true])('idle clients follow the cluster to a new server, with 
   await session.set('/mine', 'y');
   expect((await plain.cluster.members()).members).toMatchObject([{ serverId: 2, role: 'voter' }]);
 });
+
+test('the first server of a grown cluster restarts, and can no longer bootstrap', async () => {
+  await using cluster = await startTestCluster({ servers: 1, timeoutMs: 60_000 });
+  await cluster.addServer();
+  await cluster.server(1).kill();
+  await cluster.restart(1);
+  const { members } = await cluster.client({ of: [1], timeoutMs: 60_000 }).cluster.members();
+  expect(members.map(({ mayBootstrap }) => mayBootstrap)).toEqual([false, false]);
+});

@@ -367,6 +367,11 @@ export class TestCluster implements AsyncDisposable {
       members: this.#members,
       ...own,
     };
-    return new TestServer(id, endpointOf(id), options, this.#network, surroundings?.(id));
+    // The only initial member does not start beside later members unless it cannot bootstrap.
+    const atStart = (): CreateServerOptions =>
+      Object.keys(this.#members).length === 1 && this.#servers.length > 1
+        ? { ...options, initialClusterState: 'existing' }
+        : options;
+    return new TestServer(id, endpointOf(id), atStart, this.#network, surroundings?.(id));
   }
 }

@@ -27,7 +27,7 @@ export class TestServer {
   clockOffsetMs = 0;
   /** @internal Set once a bug in zkl's consensus has ended this server. It outlasts a restart. */
   bug: TestClusterError | undefined;
-  readonly #options: CreateServerOptions;
+  readonly #options: () => CreateServerOptions;
   readonly #network: MemoryNetwork;
   readonly #surroundings: ServerDependencies;
   readonly #disk = new TestDisk();
@@ -39,7 +39,7 @@ export class TestServer {
   constructor(
     id: ServerId,
     endpoint: string,
-    options: CreateServerOptions,
+    options: () => CreateServerOptions,
     network: MemoryNetwork,
     surroundings: unknown = {},
   ) {
@@ -96,7 +96,7 @@ export class TestServer {
         listen: (onConnection) => Promise.resolve(this.#listen(onConnection)),
         connect: (address) => asSocket(this.#network.connect(this.id, `${address.host}:${address.port}`)),
       },
-      this.#options,
+      this.#options(),
     );
     this.#clock = clock;
     this.#server = server;

@@ -13,7 +13,7 @@ import { need, PATH, unpackDebian } from './prepare.js';
 /** Runs a script on the machine, as root. */
 type Machine = (script: string) => Promise<string>;
 
-const [makeSecrets = '', install = '', status = '', endBootstrap = ''] = blocksOf('deploy', 'systemd');
+const [makeSecrets = '', install = '', status = ''] = blocksOf('deploy', 'systemd');
 const asOps = status.split('\n')[0];
 const cleanup = new Cleanup();
 const otherMembers = new Cleanup();
@@ -74,7 +74,6 @@ it('three machines that are installed from the same files form a cluster', async
   await allServe();
   expect(await db1(`stat --format=%U /proc/${await show('MainPID')}`)).toBe('zkl');
   await db1(`${asOps}; zkl create /saved`);
-  expect(await db1(`${endBootstrap}; cat /etc/zkl/zkl.yaml`)).toMatch(/^initialClusterState: existing$/m);
 });
 
 it('systemctl reload loads a renewed certificate without restarting the process', async () => {

@@ -22,7 +22,7 @@ function listOf(members: readonly Member[], fields: Partial<ClusterMembers> = {}
 describe('the table of members', () => {
   test('shows who is in sync, the lag, and what the operator should do', () => {
     const list = listOf([
-      member(1, { mayBootstrap: true }),
+      member(1),
       member(2, { health: { counts: true, lagBytes: 12_345, silentMs: 0 } }),
       member(3, { connected: false, health: { counts: false, lagBytes: 0, silentMs: 41_000 } }),
       member(4, { role: 'observer' }),
@@ -31,7 +31,6 @@ describe('the table of members', () => {
     expect(text).toMatch(/in sync[^]*voter, leader.*yes[^]*12,345 bytes[^]*no, silent for 41 s[^]*observer/);
     expect(text).toContain('3 voters and 1 observer; the cluster stops serving if one more voter fails');
     expect(text).toMatch(/server 4 replaces voter 3 after .* at once with `members remove 3`/);
-    expect(text).toContain('restart server 1 with --initial-cluster-state existing');
     expect(
       Math.max(
         ...formatMembers(list, style, 40)
@@ -95,12 +94,9 @@ test('the status counts the voters of the newest member list, and marks the othe
   expect(rows.map((each) => jsonServer(each, rows)['member'])).toEqual(['no', 'voter', 'voter', 'voter', 'observer']);
 });
 
-test('a removal warns of a server that may bootstrap, and of a cluster that tolerates no failure', () => {
+test('a removal warns of a cluster that tolerates no failure', () => {
   const voters = [member(2), member(3), member(4)];
-  expect(removalWarnings([member(1)], listOf(voters, { failuresTolerated: 1 }))).toEqual([]);
-  expect(removalWarnings([member(1, { mayBootstrap: true })], listOf(voters))).toEqual([
-    expect.stringMatching(/^server 1 may bootstrap.*--initial-cluster-state existing/),
-    expect.stringContaining('if one more voter fails'),
-  ]);
-  expect(removalWarnings([member(1)], listOf(voters.slice(1), { failuresTolerated: undefined }))).toHaveLength(1);
+  expect(removalWarnings(listOf(voters, { failuresTolerated: 1 }))).toEqual([]);
+  expect(removalWarnings(listOf(voters))).toEqual([expect.stringContaining('if one more voter fails')]);
+  expect(removalWarnings(listOf(voters.slice(1), { failuresTolerated: undefined }))).toHaveLength(1);
 });

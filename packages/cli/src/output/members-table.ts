@@ -41,17 +41,12 @@ export function jsonMembers(list: ClusterMembers): JsonObject {
  *
  * @param after - The member list after the removal, if it could be read.
  */
-export function removalWarnings(removed: readonly Member[], after: ClusterMembers | undefined): string[] {
-  const warnings = removed
-    .filter(({ mayBootstrap }) => mayBootstrap)
-    .map(
-      ({ serverId }) =>
-        `server ${serverId} may bootstrap a second cluster if it starts without its data: disable its service, or give it --initial-cluster-state existing`,
-    );
+export function removalWarnings(after: ClusterMembers | undefined): string[] {
   // A new leader may not report the health yet.
-  if (after !== undefined && (after.failuresTolerated === 0 || voterIdsOf(after).length < 3))
-    warnings.push('the cluster stops serving if one more voter fails: add a server, or start those that are down');
-  return warnings;
+  const isFragile = after !== undefined && (after.failuresTolerated === 0 || voterIdsOf(after).length < 3);
+  return isFragile
+    ? ['the cluster stops serving if one more voter fails: add a server, or start those that are down']
+    : [];
 }
 
 /** Each server checks only its own policy, so one server with another policy exposes the data. */
@@ -99,7 +94,6 @@ function notes(list: ClusterMembers): Line[] {
   const idsOf = (test: (member: Member) => boolean): number[] =>
     list.members.filter(test).map(({ serverId }) => serverId);
   const spare = idsOf(({ role, wantsVote, health }) => role === 'observer' && wantsVote && health?.counts === true);
-  const unsafe = idsOf(({ mayBootstrap }) => mayBootstrap);
   const [silent] = idsOf(({ role, connected }) => role === 'voter' && !connected);
   const [joining] = idsOf(
     ({ role, wantsVote, connected, health }) =>
@@ -117,13 +111,6 @@ function notes(list: ClusterMembers): Line[] {
   } else if (spare.length === 1 && voterIdsOf(list).length % 2 === 1) {
     const when = joining === undefined ? 'another server joins' : `server ${joining} has caught up`;
     lines.push([`server ${spare[0]} becomes a voter when ${when}, or when a voter is lost`, 'plain']);
-  }
-  if (unsafe.length > 0) {
-    const risk = 'it may bootstrap a second cluster if it loses its data directory';
-    lines.push([
-      `restart server ${unsafe.join(', ')} with --initial-cluster-state existing: without that, ${risk}`,
-      'warn',
-    ]);
   }
   return lines;
 }

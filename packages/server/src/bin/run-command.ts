@@ -1,6 +1,6 @@
 import { isatty } from 'node:tty';
 import type { Command } from 'commander';
-import { DEVELOPMENT_VARIABLE } from '../base/development-variable.js';
+import { DEVELOPMENT_VARIABLE, RESTARTS_AS_EXISTING_VARIABLE } from '../base/launcher-variables.js';
 import { createProcessLogger, type ProcessLogger } from '../base/logger.js';
 import { LocalServer } from '../local-server.js';
 import type { LoadedOptions } from '../options/load-options.js';
@@ -66,6 +66,7 @@ async function run({ options, unknownVariables }: LoadedOptions): Promise<void> 
     const local = await LocalServer.start(options, log.logger, {
       waitForAddress: true,
       isForDevelopment: process.env[DEVELOPMENT_VARIABLE] === '1',
+      restartsAsExisting: process.env[RESTARTS_AS_EXISTING_VARIABLE] === '1',
       telemetry,
       onAddressWait: (how) => (stop = how),
     });

@@ -1,3 +1,4 @@
+import { RESTARTS_AS_EXISTING_VARIABLE } from '../base/launcher-variables.js';
 import { describeOptions, variableOf, type OptionDescription } from './describe-options.js';
 import { hasFiles } from './existing-path.js';
 import { OptionError, type OptionProblem } from './option-error.js';
@@ -69,7 +70,12 @@ function pathProblem(path: string): string | undefined {
  * Throws an OptionError for those that resemble one, because the server would run without it.
  */
 export function checkVariables(environment: Environment): string[] {
-  const options = [...describeOptions().map(({ key }) => variableOf(key)), POLICY_VARIABLE, 'ZKL_CONFIG'];
+  const options = [
+    ...describeOptions().map(({ key }) => variableOf(key)),
+    POLICY_VARIABLE,
+    RESTARTS_AS_EXISTING_VARIABLE,
+    'ZKL_CONFIG',
+  ];
   const known = new Set([...options, ...CLIENT_VARIABLES]);
   const unknown = Object.entries(environment)
     .filter(([name, value = '']) => name.startsWith('ZKL_') && !known.has(name) && !isIgnored(name, value))

@@ -313,7 +313,7 @@ describe('a running transport', () => {
   });
 
   it('waits for a peer that is not there yet, and finds it soon after it has come', async () => {
-    const cluster = await open([1, 2]);
+    const cluster = await open([1, 2], { handshakeTimeoutMs: 100, probeTimeoutMs: 50 });
     const absent = cluster.get(2);
     const { port } = absent.port.address;
     await absent.transport.stop();
@@ -321,7 +321,13 @@ describe('a running transport', () => {
     const events = new RecordedEvents();
     await cluster.get(1).transport.start(events);
     await until(() => cluster.get(1).transport.lastError(2)?.code === 'CONNECT_FAILED');
-    await until(() => cluster.get(1).logger.of('peer_dial_failed').length >= 4);
+    const levels = () =>
+      cluster
+        .get(1)
+        .logger.of('peer_dial_failed')
+        .map(({ level }) => level);
+    await until(() => levels().length >= 4 && levels().slice(0, -1).includes('warn'));
+    expect(levels()[0]).toBe('debug');
     const late = await cluster.add(2, { port });
     const beganMs = performance.now();
     await late.transport.start(new RecordedEvents());

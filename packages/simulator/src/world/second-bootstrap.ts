@@ -10,12 +10,14 @@ const BOOTSTRAP_ELECTION_TIMEOUTS = 12;
 
 /**
  * A final scenario in which empty servers that have met their cluster must not start a second one.
- * All servers begin with new disks, and run with `initialClusterState: auto`.
+ * All servers begin with new disks, and with `initialClusterState: auto`.
  *
- * 1. A bare majority bootstraps the cluster, and commits a write.
- * 2. The others reach only one follower, and so stay empty. They start before or after the write.
- * 3. That follower loses its disk, and the rest of the majority stops or is cut off.
- * 4. The empty servers, which may have restarted, are now a majority. They must elect no leader.
+ * 1. All but one follower start, and find each other empty. The cluster is then cut in two.
+ * 2. That follower starts, and reaches both sides. A bare majority commits a write, and the others
+ *    stay empty.
+ * 3. The follower loses its disk, and the rest of the majority stops or is cut off.
+ * 4. The empty servers, which may have restarted, are now a majority. They must elect no leader,
+ *    even if the follower runs with `always`, and so waits for nobody.
  * 5. The follower's disk is put back and the faults end. All servers must get the data.
  */
 export function* loseDiskBesideEmptyServers(scenario: ScenarioContext): Events {
@@ -28,11 +30,11 @@ export function* loseDiskBesideEmptyServers(scenario: ScenarioContext): Events {
     server.loseDisk();
     server.operatorError = UNCHECKED;
   }
+  for (const server of [...away, ...empty]) server.start();
+  yield* scenario.runFor(MEETING_MS + 4 * settings.electionTimeoutMs);
   network.cut(linksBetween(empty, away), true);
-  const early = empty.filter(() => random.chance(0.5));
-  for (const server of [...away, follower, ...early]) server.start();
+  follower.start();
   const zxid = yield* asClient(scenario, (client) => write(client, 1, 'acknowledged'));
-  for (const server of empty) server.start();
   yield* scenario.runFor(MEETING_MS + 4 * settings.electionTimeoutMs + random.below(1_000));
   // The follower may have been elected after all, and have sent its data.
   if (empty.some(({ status }) => status?.lastLogged.epoch !== 0)) return;
@@ -42,7 +44,8 @@ export function* loseDiskBesideEmptyServers(scenario: ScenarioContext): Events {
   follower.losePower();
   const disk = follower.disk.device.fork();
   follower.loseDisk();
-  for (const server of empty) if (random.chance(0.5)) server.losePower();
+  follower.operatorError = { ...UNCHECKED, isForced: random.chance(0.75) };
+  for (const server of empty) if (random.chance(0.25)) server.losePower();
   for (const server of random.shuffled([follower, ...empty])) {
     yield* scenario.runFor(random.pick([0, 300, 2_000]));
     server.start();
@@ -54,6 +57,7 @@ export function* loseDiskBesideEmptyServers(scenario: ScenarioContext): Events {
 
   follower.losePower();
   follower.disk.replace(disk);
+  follower.operatorError = UNCHECKED;
   network.heal(linksBetween([follower, ...empty], away));
   for (const server of servers) server.start();
   yield* scenario.runUntil(() => servers.every(({ isHealthy }) => isHealthy), 'the empty servers get no data');

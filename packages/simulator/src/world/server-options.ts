@@ -22,6 +22,7 @@ export function optionsOf(server: ConfiguredServer): CreateServerOptions {
     ...(placement
       ? placementOptions(placement, id, servers)
       : { serverId: id, ...sharedOptions(servers, operatorError) }),
+    ...(operatorError?.isForced === true && { initialClusterState: 'always' }),
     peerSecret: 'the secret of a simulated cluster',
     requirePolicy: false,
     metrics: false,

@@ -266,6 +266,8 @@ export class WorldServer {
       settle: (options) => withSmallLimits(options, settings),
       bounds: { ...settings.bounds.server, ...settings.work },
       zookeeper,
+      // See `Machines.onListStored`.
+      restartsAsExisting: true,
       levelMax: settings.levels ? this.release : 0,
       ...plantInHandshake(settings.plantedBugs),
       onCalls: (rpcCalls) => (run.rpcCalls = plantInEndpoint(settings.plantedBugs, rpcCalls)),

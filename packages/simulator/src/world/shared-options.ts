@@ -22,6 +22,8 @@ export interface Misconfiguration {
   readonly isEmptied?: boolean;
   /** Whether the server cannot detect the mistake, and serves its own data as a single server. */
   readonly servesOthers?: boolean;
+  /** The server runs with `initialClusterState: always`. */
+  readonly isForced?: boolean;
 }
 
 interface SharedOptions {

@@ -187,7 +187,7 @@ async function resize(context: Context, [wanted = '']: readonly string[]): Promi
   const onStep = (text: string): void => output.note(output.style.quiet(`${text} ...`));
   const { added, removed, memberList } = await cluster.resize(size, { signal, onStep });
   await unpinFrom(context, removed);
-  await showMembers(context, 'cluster resize', memberList, { added, removed });
+  showMembers(context, 'cluster resize', memberList, { added, removed });
 }
 
 async function logs(

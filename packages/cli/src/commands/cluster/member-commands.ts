@@ -1,4 +1,4 @@
-import type { ClusterMembers, Member } from '@zkl/client-sdk';
+import type { ClusterMembers } from '@zkl/client-sdk';
 import type { FullOverview } from '@zkl/client-sdk/internal/problems';
 import { identifyEndpoints } from '../../cluster/identify-endpoints.js';
 import { preferLeadersList } from '../../cluster/leaders-list.js';
@@ -70,7 +70,7 @@ async function listMembers(context: Context): Promise<void> {
     }));
     failuresTolerated = toleratedFailuresOf({ ...list, members });
   }
-  await showMembers(context, 'members', { ...list, failuresTolerated });
+  showMembers(context, 'members', { ...list, failuresTolerated });
   if (overview === undefined || output.json) return;
   const statuses = overview.members.flatMap(({ status }) => status ?? []);
   const facts = { ...overview, data: 'it is not about the members', isLocal: await connection.isLocal() };
@@ -98,22 +98,13 @@ async function overviewIfAllowed(
 }
 
 /** Prints the member list, with these fields added to its JSON form. */
-export async function showMembers(
-  { connection, output }: Context,
+export function showMembers(
+  { output }: Context,
   command: string,
   list: ClusterMembers,
   fields: Readonly<Record<string, readonly number[]>> = {},
-): Promise<void> {
-  const shown = { ...list, members: await asNextStarted(connection, list.members) };
-  output.answer({ command, ...fields, ...jsonMembers(shown) }, () =>
-    formatMembers(shown, output.style, output.columns),
-  );
-}
-
-/** A resized local cluster gives each server `initialClusterState: existing` at its next start. */
-async function asNextStarted(connection: Context['connection'], members: readonly Member[]): Promise<Member[]> {
-  await using local = (await connection.isLocal()) ? await connection.cluster() : undefined;
-  return members.map((member) => ({ ...member, mayBootstrap: member.mayBootstrap && local?.isResized !== true }));
+): void {
+  output.answer({ command, ...fields, ...jsonMembers(list) }, () => formatMembers(list, output.style, output.columns));
 }
 
 /** The leader's view of the members if it responds, because only the leader knows their health. */
@@ -131,8 +122,7 @@ async function readMembers(context: Context, timeoutMs?: number): Promise<Cluste
 async function remove(context: Context, words: readonly string[]): Promise<void> {
   const ids = [...new Set(words.map(serverId))];
   const { cluster } = await context.connection.client();
-  const members = await asNextStarted(context.connection, (await readMembers(context)).members);
-  const before = members.map((member) => member.serverId);
+  const before = (await readMembers(context)).members.map((member) => member.serverId);
   // Also for ids that are not listed: an earlier removal of them may not be committed yet.
   await cluster.removeMembers(ids, callOptions(context));
   await unpinFrom(context, ids);
@@ -147,8 +137,7 @@ async function remove(context: Context, words: readonly string[]): Promise<void>
   if (removed.length === 0) return;
   // The removal has succeeded, so a failure to read the new list must not fail the command.
   const after = await readMembers(context, LEADER_TIMEOUT_MS).catch(() => undefined);
-  const gone = members.filter((member) => removed.includes(member.serverId));
-  for (const warning of removalWarnings(gone, after)) context.output.note(`warning: ${warning}`);
+  for (const warning of removalWarnings(after)) context.output.note(`warning: ${warning}`);
 }
 
 /** Frees a shell that `connect` has pinned to one of these removed servers. */

@@ -107,7 +107,7 @@ export interface Member {
   readonly health: MemberHealth | undefined;
   /**
    * The members have changed, and this initial member runs without `initialClusterState: existing`.
-   * If it loses its data directory, it may bootstrap a second cluster.
+   * It starts a second cluster if all initial members are like that and lose their data.
    */
   readonly mayBootstrap: boolean;
 }

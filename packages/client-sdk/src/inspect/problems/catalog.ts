@@ -75,9 +75,6 @@ export const PROBLEMS = {
   ZklPoliciesDiffer: warning(
     'Give all servers the same auth.policyFile. A server reloads that file within 10 s, and one that runs without a policy needs a restart.',
   ),
-  ZklMayBootstrap: warning(
-    'Set initialClusterState to existing on every server (--initial-cluster-state existing, ZKL_INITIAL_CLUSTER_STATE=existing, or bootstrap: false with Helm). Restart them one at a time, and run `zkl status --wait` before each restart.',
-  ),
   ZklLevelBehind: warning(
     'Upgrade the servers that run an earlier release. Once you will not roll back, run `zkl level --now`.',
   ),

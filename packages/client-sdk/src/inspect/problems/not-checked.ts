@@ -26,7 +26,6 @@ const OF_DIAGNOSTICS: readonly ProblemName[] = [
   'ZklDiskHangs',
   'ZklDiskFillsUp',
   'ZklFollowerLags',
-  'ZklMayBootstrap',
   'ZklClientLimited',
   'ZklInodesRunOut',
   'ZklOverloaded',

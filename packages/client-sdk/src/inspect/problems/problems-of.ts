@@ -90,7 +90,6 @@ function findAll(facts: ClusterFacts): Found[] {
     ),
     ...leaderChanges(facts.reports),
     ...dataSize(facts.reports),
-    ...bootstrap(facts.reports),
     ...levelBehind(facts),
     ...(typeof data === 'string' ? [] : inData(data)),
   ];
@@ -255,16 +254,6 @@ function dataSize(reports: readonly ServerReport[]): Found[] {
   const servers = reports.filter(({ dataBytesMax }) => dataBytesMax === limit).map(({ serverId }) => serverId);
   const message = `the data takes ${bytes(used)} of ${bytes(limit)}: writes beyond that limit are rejected`;
   return [{ name: 'ZklMemoryFillsUp', servers, message }];
-}
-
-function bootstrap(reports: readonly ServerReport[]): Found[] {
-  const unsafe = reports.filter(({ diagnostics }) => diagnostics?.unsafeClusterState);
-  if (unsafe.length === 0) return [];
-  const servers = unsafe.map(({ serverId }) => serverId).sort((a, b) => a - b);
-  const states = [...new Set(unsafe.map(({ diagnostics }) => diagnostics?.unsafeClusterState))].join(' or ');
-  const risk = 'after a loss of all data directories it would start empty, and fencing tokens would go back';
-  const message = `the cluster has data, but initialClusterState is still ${states} on ${named(servers)}: ${risk}`;
-  return [{ name: 'ZklMayBootstrap', servers, message }];
 }
 
 /** A level that rises by itself is no problem, and a member that is away is one of its own. */

@@ -165,15 +165,6 @@ it('reports a lost quorum while it lasts and afterwards, and changes of the memb
   ]);
 });
 
-it('advises a restart only while all members are up', () => {
-  const adviceOf = (overview: Overview): string[] =>
-    notesOf(overview, []).map(([text]) => text.split(' ', 3).join(' '));
-  const unsafe = { ...UP, mayBootstrap: true };
-  expect(adviceOf(overviewOf([unsafe, UP, UP]))).toEqual(['restart server 1']);
-  expect(adviceOf(overviewOf([unsafe, UP, DOWN]))).toEqual([]);
-  expect(adviceOf(overviewOf([unsafe, DOWN, DOWN], { leaderId: 0 }))).toEqual([]);
-});
-
 it('places any number of members inside the picture, without overlaps', () => {
   for (let voters = 1; voters <= 31; voters++) {
     const members = Array.from(

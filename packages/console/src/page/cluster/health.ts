@@ -71,18 +71,11 @@ function sentence(ids: readonly number[], predicate: string): string {
 
 /** What an operator should know, although it is none of these problems. The most severe first. */
 export function notesOf(overview: Overview, problems: readonly Pick<Problem, 'message'>[]): Note[] {
-  const { level, members } = overview;
+  const { level } = overview;
   const notes = overview.notes.filter(
     ([text, severity]) => severity !== 'good' && problems.every(({ message }) => message !== text),
   );
   if (overview.changing) notes.push(['a membership change is in progress', 'warn']);
-  const unsafe = members.filter(({ mayBootstrap }) => mayBootstrap).map(({ serverId }) => serverId);
-  const isOneAway = members.some(({ absence }) => absence === 'unreachable');
-  // While a member is away, a restart could cost the quorum.
-  if (unsafe.length > 0 && overview.leaderId !== 0 && !isOneAway) {
-    const risk = 'without that, it may bootstrap a second cluster if it loses its data directory';
-    notes.push([`restart server ${unsafe.join(', ')} with --initial-cluster-state existing: ${risk}`, 'warn']);
-  }
   if (level.risesInMs !== undefined)
     notes.push([`the feature level rises to ${level.levelMax} in ${duration(level.risesInMs)}`, 'plain']);
   const rank = ([, severity]: Note): number => ['bad', 'warn', 'plain'].indexOf(severity);

@@ -25,7 +25,7 @@ export const TransferDialog = ({ member: { serverId }, onClose }: MemberDialogPr
 );
 
 export function RemoveDialog({ overview, member, onClose }: MemberDialogProps) {
-  const { serverId, address, role, mayBootstrap } = member;
+  const { serverId, address, role } = member;
   const remaining = votersOf(overview).length - 1;
   return (
     <ConfirmDialog
@@ -42,11 +42,6 @@ export function RemoveDialog({ overview, member, onClose }: MemberDialogProps) {
       </p>
       {role === 'voter' && remaining < 3 && (
         <p class="warn">With fewer than three voters, a single failure stops all writes.</p>
-      )}
-      {mayBootstrap && (
-        <p class="warn">
-          Disable its service too: it may bootstrap a second cluster if it starts without its data directory.
-        </p>
       )}
     </ConfirmDialog>
   );

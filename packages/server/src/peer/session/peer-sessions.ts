@@ -26,7 +26,7 @@ export class PeerSessions {
   }
 
   /** Starts dialling the members that have no session yet, without warnings for `quietMs`. */
-  dialMembers(quietMs = 0): void {
+  dialMembers(quietMs: number): void {
     for (const peer of this.#directory.peers) this.#open(peer, quietMs);
   }
 

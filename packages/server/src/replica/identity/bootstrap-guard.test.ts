@@ -170,7 +170,7 @@ describe('an empty server and a serving peer', () => {
   });
 });
 
-describe('with initialClusterState "unanimous"', () => {
+describe('until all initial members are empty', () => {
   const ids = [1, 2, 3];
   it.each([
     ['has uncommitted data', { empty: false }, true],
@@ -179,7 +179,7 @@ describe('with initialClusterState "unanimous"', () => {
     ['has not loaded its log', { logRecovered: false }, true],
     ['does not match this server', {}, false],
   ])('a server waits again for a member that %s', (_, changes, belongs) => {
-    const guard = new BootstrapGuard({ id: 1, membership: { ids }, logStore: {}, isForced: false, isUnanimous: true });
+    const guard = new BootstrapGuard({ id: 1, membership: { ids }, logStore: {}, isForced: false });
     expect(guard.waitsFor).toContain('waiting for servers 2, 3,');
     for (const id of [2, 3]) guard.onFound(blank(id, ids), true);
     expect(guard.waitsFor).toBeUndefined();

@@ -34,6 +34,12 @@ class NotedStore extends MemoryLogStore {
   }
 }
 
+/** Removes the first reason against a bootstrap: that a member has not reported yet. */
+function findPeersEmpty(identity: ClusterIdentity): void {
+  const blank = info({ empty: true, currentEpoch: 0, committed: zxid(0, 0), history: undefined });
+  for (const id of [1, 2]) identity.onPeerInfo(id, blank, true);
+}
+
 function identityOf(...rounds: ReadonlyMap<number, HandshakeInfo>[]) {
   const logStore = new NotedStore();
   const state = new ZnodeStateMachine({ limits: { valueBytesMax: 1_024, sessionsMax: 10 } });
@@ -213,6 +219,7 @@ describe('a server without data', () => {
   ])('is dialled by a server with other $differs (has met its cluster: $hasMet)', async ({ changes, hasMet }) => {
     const { identity } = identityOf();
     await identity.beforeVoting(EMPTY);
+    findPeersEmpty(identity);
     const theirs = info({ address: '127.0.0.1:7001', committed: zxid(1, 5), currentEpoch: 1, ...changes });
     expect(identity.onPeerInfo(1, theirs, false)).toBeDefined();
     expect(identity.mustNotBootstrap).toBe(hasMet);
@@ -221,6 +228,7 @@ describe('a server without data', () => {
   it('stores that it has met its cluster as soon as its disk has space', async () => {
     const { identity, logStore } = identityOf();
     await identity.beforeVoting(EMPTY);
+    findPeersEmpty(identity);
     const note = vi.spyOn(logStore, 'note').mockRejectedValueOnce(new Error('the disk is full'));
     identity.onPeerInfo(1, info({ address: '127.0.0.1:7001', committed: zxid(1, 5), currentEpoch: 1 }), false);
     expect([identity.mustNotBootstrap, logStore.notes.get('data-elsewhere')]).toEqual([true, undefined]);
@@ -237,6 +245,7 @@ describe('a server without data', () => {
     const grown = info({ membersZxid: zxid(1, 5), currentEpoch: 1 });
     identity.onPeerInfo(4, grown, false);
     await identity.beforeVoting(EMPTY);
+    findPeersEmpty(identity);
     expect([identity.hasSeenList, identity.mustNotBootstrap]).toEqual([false, false]);
     identity.onPeerInfo(4, grown, false);
     expect([identity.hasSeenList, identity.mustNotBootstrap]).toEqual([true, true]);

@@ -36,7 +36,9 @@ async function addresses(count: number): Promise<string[]> {
 
 async function start(serverId: number, members: Record<number, string>): Promise<ZklServer> {
   const dataFolder = join(folder, String(serverId));
-  const server = await createServer({ serverId, members, dataFolder, logger: false });
+  // The cluster starts without its third member.
+  const initialClusterState = serverId < 3 ? 'always' : 'auto';
+  const server = await createServer({ serverId, members, dataFolder, initialClusterState, logger: false });
   servers.push(server);
   return server;
 }

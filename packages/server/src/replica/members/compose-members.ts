@@ -3,6 +3,7 @@ import type { ClusterView } from '../cluster-view.js';
 import type { ClusterIdentity } from '../identity/cluster-identity.js';
 import type { ReplicaCore } from '../replica-core.js';
 import { DataIncarnations, type DataIncarnationsDependencies } from './data-incarnations.js';
+import { loneBootstrapError } from './lone-bootstrap.js';
 import { MemberReports } from './member-reports.js';
 import { MemberRequests } from './member-requests.js';
 import { MembersController, type MembersControllerDependencies } from './members-controller.js';
@@ -22,15 +23,19 @@ export interface MemberComponents {
 /** Connects the membership components to the consensus node and the transport. */
 export function composeMembers(
   core: ReplicaCore,
-  dependencies: Pick<MembersControllerDependencies, 'foreign' | 'levels' | 'protections' | 'agreeing'> & {
+  dependencies: Pick<
+    MembersControllerDependencies,
+    'foreign' | 'levels' | 'protections' | 'agreeing' | 'restartsAsExisting'
+  > & {
     readonly identity: ClusterIdentity;
     readonly view: ClusterView;
     readonly memory: AnnouncementMemory;
     readonly dataBytesMax: () => number;
     readonly resync: DataIncarnationsDependencies['resync'];
+    readonly onFatal: (error: ServerError) => void;
   },
 ): MemberComponents {
-  const { membership, node, transport } = core;
+  const { options, membership, node, transport } = core;
   const incarnations: DataIncarnations = new DataIncarnations({
     ...core,
     ...dependencies,
@@ -51,6 +56,11 @@ export function composeMembers(
     if (value !== undefined) transport.sendControl(from, { case: 'promotionObstacle', value });
   });
   transport.on('promotionObstacle', (from, obstacle) => vote.onObstacle(from, obstacle));
+  // A server that started with an empty directory learns only from its leader that others joined.
+  membership.onChange(() => {
+    const error = dependencies.restartsAsExisting ? undefined : loneBootstrapError(options, membership.ids);
+    if (error !== undefined) dependencies.onFatal(error);
+  });
   node.onStatus((status) => {
     membership.update(status.members, status.appliedMembers);
     own.onStatus(status);
@@ -67,12 +77,15 @@ export function composeMembers(
  */
 export function recallMembers({ options, membership, node }: ReplicaCore): void {
   const { members, appliedMembers } = node.status;
-  const joined = members?.list.members.map(({ id }) => id).filter((id) => !options.members.has(id)) ?? [];
+  const ids = members?.list.members.map(({ id }) => id) ?? [];
+  const joined = ids.filter((id) => !options.members.has(id));
   if (joined.length > 0 && !options.acceptsNewMembers) {
     throw new ServerError(
       'CONFIGURATION',
       `server ${joined.join(', ')} joined this cluster, so this server needs the cluster's peer secret, a fixed port, and tls.caFile if TLS is required. It cannot use tls.mode auto`,
     );
   }
+  const error = loneBootstrapError(options, ids);
+  if (error !== undefined) throw error;
   membership.update(members, appliedMembers);
 }

@@ -14,8 +14,9 @@ const ANNOUNCE = { kind: 'announce', address: 'localhost:7002', wantsVote: true 
 const JOINER = { id: 0, incarnation: 'joiner', info: { valueBytesPossible: 100 } } as RemoteIdentity;
 
 /** The controller of leader 1, whose changes are recorded and take effect at once. */
-function lead(input: object = {}) {
-  const options = resolveOptions({ host: 'localhost', peerSecret: '0123456789abcdef', ...input });
+function lead(input: object = {}, restartsAsExisting = false) {
+  const usual = { host: 'localhost', peerSecret: '0123456789abcdef', initialClusterState: 'existing' } as const;
+  const options = resolveOptions({ ...usual, ...input });
   const membership = new Membership(1, options.members);
   const changes: MemberChange[] = [];
   const facts = {
@@ -53,7 +54,7 @@ function lead(input: object = {}) {
     },
   };
   const controller = new MembersController({
-    ...{ options, membership, node, logger: silentLogger },
+    ...{ options, membership, node, logger: silentLogger, restartsAsExisting },
     state: { rules: { level: 3, limits: facts.limits } },
     transport: {
       incarnationOf: (id: ServerId) => (id === 1 ? 'leader' : undefined),
@@ -237,6 +238,29 @@ it("requires the cluster's TLS and policy of a new server, but not of a removed 
   expect(await controller.handle(ANNOUNCE, { ...JOINER, id: 2 })).toMatchObject({ kind: 'refused' });
   const returning = { ...JOINER, id: 2, info: { ...JOINER.info, history: 'ab' } };
   expect(await controller.handle(ANNOUNCE, returning)).toEqual({ kind: 'done', id: 2 });
+});
+
+it.each(['auto', 'unanimous', 'always'])('the only initial member admits nobody with "%s"', async (state) => {
+  const { controller, changes } = lead({ initialClusterState: state });
+  expect(await controller.handle(ANNOUNCE, JOINER)).toMatchObject({
+    kind: 'refused',
+    message: expect.stringContaining('restart server 1 with --initial-cluster-state existing') as unknown,
+  });
+  expect(changes).toEqual([]);
+});
+
+it('admits a server without "existing" if there are other initial members, or the next start has it', async () => {
+  const pair = { initialClusterState: 'auto', serverId: 1, members: '1=localhost:7001,2=localhost:7003' };
+  expect(await lead(pair).controller.handle(ANNOUNCE, JOINER)).toEqual({ kind: 'done', id: 3 });
+  const { controller } = lead({ initialClusterState: 'auto' }, true);
+  expect(await controller.handle(ANNOUNCE, JOINER)).toEqual({ kind: 'done', id: 2 });
+});
+
+it('the only initial member may change its own address without "existing"', async () => {
+  const { controller, facts, changes } = lead({ initialClusterState: 'auto' });
+  facts.respondsAtAddress = 'leader';
+  expect(await controller.handle({ ...ANNOUNCE, address: 'localhost:8000' })).toEqual({ kind: 'done', id: 1 });
+  expect(changes[0]?.members).toMatchObject([{ id: 1, address: 'localhost:8000' }]);
 });
 
 it("logging the data incarnations does not log the leader's unchecked new address", async () => {

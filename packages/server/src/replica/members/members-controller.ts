@@ -12,6 +12,7 @@ import { levelNeededMessage } from '../levels/level-gate.js';
 import type { Protections } from '../protections.js';
 import { countingIds } from './counting-ids.js';
 import type { DataIncarnations } from './data-incarnations.js';
+import { refusalOfGrowth } from './lone-bootstrap.js';
 import { MemberStates, type MemberStateSources } from './member-states.js';
 import { planAnnouncement, planRemoval, refused, retry, type Plan } from './plan-change.js';
 import { departed, planVoters, promotable, whyNoStandby } from './plan-voters.js';
@@ -38,6 +39,8 @@ export interface MembersControllerDependencies extends MemberStateSources {
   readonly protections: Pick<Protections, 'refusalOf'>;
   readonly levels: Pick<FeatureLevels, 'allMembers' | 'goal' | 'staysBelow'>;
   readonly incarnations: Pick<DataIncarnations, 'stamp' | 'refusalOf'>;
+  /** See `ServerDependencies`. */
+  readonly restartsAsExisting: boolean;
 }
 
 /**
@@ -180,6 +183,9 @@ export class MembersController {
       return refused(
         'The leader accepts no new members or addresses. Restart the servers with a peer secret, a fixed port, tls.caFile if TLS is required, and without tls.mode auto.',
       );
+    const mayGrow = membership.members.has(plan.id) || this.#dependencies.restartsAsExisting;
+    const alone = mayGrow ? undefined : refusalOfGrowth(options);
+    if (alone !== undefined) return refused(alone);
     const { valueBytesMax } = state.rules.limits;
     if ((from?.info.valueBytesPossible ?? Infinity) < valueBytesMax)
       return refused(`The cluster accepts values of ${valueBytesMax} bytes. Set limits.valueBytesMax to that size.`);

@@ -136,15 +136,10 @@ export class OwnMembership {
   }
 
   #logList(): void {
-    const { membership, options, logger } = this.#dependencies;
-    const { ids, voters, selfId } = membership;
+    const { membership, logger } = this.#dependencies;
+    const { ids, voters } = membership;
     const zxid = membership.zxid && formatZxid(membership.zxid);
     if (zxid === this.#loggedZxid) return;
-    if (this.#loggedZxid === undefined && options.initialClusterState !== 'existing' && ids.includes(selfId)) {
-      const message =
-        'the members have changed, and this initial member may bootstrap a second cluster if it loses its data directory: set initialClusterState to existing';
-      logger.warn({ event: 'may_bootstrap' }, message);
-    }
     this.#loggedZxid = zxid;
     const observers = ids.filter((id) => !voters.includes(id));
     logger.info({ event: 'members_changed', zxid, voters, observers }, `the voters are ${voters.join(', ')}`);

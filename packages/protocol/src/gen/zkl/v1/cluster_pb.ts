@@ -499,7 +499,7 @@ export type Member = Message<"zkl.v1.Member"> & {
 
   /**
    * True if the members have changed, and this initial member runs without `initialClusterState:
-   * existing`. If it loses its data directory, it may bootstrap a second cluster.
+   * existing`. It starts a second cluster if all initial members are like that and lose their data.
    *
    * @generated from field: bool may_bootstrap = 7;
    */
