@@ -1,6 +1,9 @@
 /** The syntax check that the console and `zkl` apply to a value before they store it. */
-import { type Document, isAlias, LineCounter, parseAllDocuments, visit } from 'yaml';
+import { type Document, isAlias, visit } from 'yaml';
 import { mistakeHint, yamlReason } from './syntax-hints.js';
+import { parseYaml } from './yaml-steps.js';
+
+export { parseYaml, yamlSteps, type YamlSyntax } from './yaml-steps.js';
 
 /** The search for duplicate keys takes quadratic time, so larger texts skip it. */
 const UNIQUE_KEYS_CHARS_MAX = 100_000;
@@ -60,18 +63,19 @@ function jsonErrorOffset(text: string): number {
 }
 
 function findYamlProblem(text: string): SyntaxProblem | undefined {
-  const lineCounter = new LineCounter();
   const uniqueKeys = text.length <= UNIQUE_KEYS_CHARS_MAX;
-  const documents = parseAllDocuments(text, { lineCounter, uniqueKeys, prettyErrors: false, logLevel: 'silent' });
-  const [error] = 'empty' in documents ? documents.errors : documents.flatMap(({ errors }) => errors);
+  // Any value that a znode can hold may be stored, so only the nesting is limited.
+  const { documents, lines, excess } = parseYaml(text, { uniqueKeys, tokensMax: Infinity });
+  if (excess) return { ...excess, reason: `It has ${excess.reason}` };
+  const [error] = documents.flatMap(({ errors }) => errors);
   if (error)
     return {
       reason: yamlReason(error.message) + mistakeHint('YAML', text),
-      line: lineCounter.linePos(error.pos[0]).line,
+      line: lines.linePos(error.pos[0]).line,
     };
   const offset = documents.map(unresolvedAliasOffset).find((each) => each !== undefined);
   if (offset === undefined) return undefined;
-  return { reason: 'An alias has no anchor; quote a value that starts with *', line: lineCounter.linePos(offset).line };
+  return { reason: 'An alias has no anchor; quote a value that starts with *', line: lines.linePos(offset).line };
 }
 
 /**

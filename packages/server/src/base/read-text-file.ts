@@ -1,11 +1,11 @@
-import { readFileSync, statSync, type Stats } from 'node:fs';
+import { closeSync, openSync, readFileSync, readSync, statSync, type Stats } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
 import { pathMistake } from '@zkl/wire/internal';
 import { ServerError } from './server-error.js';
 import { decodeText } from './decode-text.js';
 
-/** Size limit of a certificate, key or policy file. Real ones are far smaller. */
-const FILE_BYTES_MAX = 4 * 1024 * 1024;
+/** Size limit of a file of options, certificates or keys, and of a policy. */
+const FILE_BYTES_MAX = 1024 * 1024;
 
 /** Converts the bytes of a file to text, or throws an error that says why it cannot. */
 export type Decode = (bytes: Uint8Array) => string;
@@ -42,7 +42,31 @@ export async function readTextFile(option: string, file: string, decode: Decode 
  */
 function checkFile(stats: Stats): void {
   if (!stats.isFile()) throw new Error(stats.isDirectory() ? 'it is a directory' : 'it is not a regular file');
-  if (stats.size > FILE_BYTES_MAX) throw new Error(`it is larger than ${FILE_BYTES_MAX} bytes`);
+  checkSize(stats.size);
+}
+
+/**
+ * Reads a file that is never reloaded, and may therefore be a pipe or a device. Their size is not
+ * known beforehand, so reading stops at the limit.
+ */
+export function readTextOnce(file: string): string {
+  checkSize(statSync(file).size);
+  const bytes = Buffer.allocUnsafe(FILE_BYTES_MAX + 1);
+  const descriptor = openSync(file, 'r');
+  try {
+    for (let size = 0; ;) {
+      const count = readSync(descriptor, bytes, size, bytes.length - size, null);
+      if (count === 0) return decodeText(bytes.subarray(0, size));
+      size += count;
+      checkSize(size);
+    }
+  } finally {
+    closeSync(descriptor);
+  }
+}
+
+function checkSize(bytes: number): void {
+  if (bytes > FILE_BYTES_MAX) throw new Error(`it is larger than ${FILE_BYTES_MAX} bytes`);
 }
 
 function unreadable(option: string, file: string, cause: unknown): ServerError {

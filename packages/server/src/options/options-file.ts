@@ -1,13 +1,13 @@
-import { readFileSync } from 'node:fs';
 import { mistakeHint, yamlReason } from '@zkl/console/internal';
-import { isScalar, LineCounter, parseDocument, type Document } from 'yaml';
-import { decodeText } from '../base/decode-text.js';
+import { parseYaml } from '@zkl/console/syntax';
+import { isNode, isScalar, visit, type Document } from 'yaml';
+import { readTextOnce } from '../base/read-text-file.js';
 import { describeOptions, type OptionDescription } from './describe-options.js';
 import { OptionError } from './option-error.js';
 import { fromText } from './option-text.js';
 
-/** A larger file is not a configuration file: the path is probably wrong. */
-const FILE_BYTES_MAX = 1024 * 1024;
+/** A file with every option has about 1,000. The search for duplicate keys takes quadratic time. */
+const TOKENS_MAX = 20_000;
 
 const GROUPS: ReadonlySet<string> = new Set(describeOptions().flatMap(({ key }) => key.split('.').slice(0, -1)));
 
@@ -59,20 +59,22 @@ function asWritten(option: OptionDescription, value: unknown, document: Document
 
 function readText(file: string): string {
   try {
-    const content = readFileSync(file);
-    if (content.byteLength > FILE_BYTES_MAX) throw new Error(`the file is larger than ${FILE_BYTES_MAX} bytes`);
-    return decodeText(content);
+    return readTextOnce(file);
   } catch (error) {
     throw fileError(file, `cannot be read: ${error instanceof Error ? error.message : String(error)}`);
   }
 }
 
 function parseFile(file: string, text: string): Document {
-  const lineCounter = new LineCounter();
-  const document = parseDocument(text, { uniqueKeys: true, prettyErrors: false, lineCounter });
+  const { documents, lines, excess } = parseYaml(text, { uniqueKeys: true, tokensMax: TOKENS_MAX });
+  const [document, second] = documents;
+  if (document === undefined)
+    throw fileError(file, `has ${excess?.reason} at line ${excess?.line}, which is the limit`);
   const [error] = document.errors;
+  if (error === undefined && second !== undefined)
+    throw fileError(file, `has a second YAML document at line ${lines.linePos(second.range[0]).line}: merge the two`);
   if (error === undefined) return document;
-  const { line, col } = lineCounter.linePos(error.pos[0]);
+  const { line, col } = lines.linePos(error.pos[0]);
   const problem = `${yamlReason(error.message)} at line ${line}, column ${col}`;
   throw fileError(file, `is neither YAML nor JSON: ${problem}${mistakeHint('YAML', text)}`);
 }
@@ -82,6 +84,13 @@ function parseFile(file: string, text: string): Document {
  * aliases, is detected only at this step.
  */
 function valueOf(file: string, document: Document): unknown {
+  visit(document, {
+    Alias(_key, _alias, ancestors) {
+      // Such aliases could form a cycle, or nest values beyond the limit.
+      if (ancestors.some((node) => isNode(node) && node.anchor !== undefined))
+        throw fileError(file, 'has a YAML alias inside a value with an anchor: write the value out');
+    },
+  });
   try {
     return document.toJS({ maxAliasCount: 100 });
   } catch (error) {

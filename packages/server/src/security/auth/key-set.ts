@@ -75,6 +75,9 @@ export function checkKeySet(file: string): void {
 function toSigningKey(jwk: Record<string, unknown>): SigningKey | string {
   const { use = 'sig', key_ops: operations = ['verify'], alg, kid } = jwk;
   if ('d' in jwk || 'k' in jwk) return 'is a private or shared key: give public keys only';
+  // Of all members, only this one is passed on unchecked, and copying a deep one would overflow the
+  // stack.
+  if (typeof kid === 'object' && kid !== null) return 'has a "kid" that is not a string';
   if (use === 'enc') return FOR_ENCRYPTION;
   if (use !== 'sig') return 'has a "use" other than "sig"';
   if (!Array.isArray(operations) || !operations.includes('verify')) return 'lacks "verify" in "key_ops"';

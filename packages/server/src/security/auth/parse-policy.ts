@@ -1,17 +1,19 @@
 import { createHash } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
 import { mistakeHint } from '@zkl/console/internal';
+import { yamlSteps } from '@zkl/console/syntax';
 import { isValidPath } from '@zkl/wire';
 import { ServerError } from '../../base/server-error.js';
 import { ANYONE, type Grant, type PathGrant } from './caller.js';
 import { CREDENTIAL_KINDS, Policy, type CredentialKind } from './policy.js';
 import { CLUSTER_RIGHT_NAMES, PATH_RIGHT_NAMES } from './rights.js';
 import { quoted, YamlReader, type YamlProblem, type YamlNode, type YamlScalar } from './yaml-reader.js';
-import { yamlSteps } from './yaml-syntax.js';
 
 const NAME = /^[A-Za-z0-9][\w.-]{0,63}$/;
 const TOKEN_HASH = /^sha256:[\da-f]{64}$/;
 const PROBLEMS_SHOWN_MAX = 20;
+/** Enough for 10,000 grants. The failsafe schema keeps all scalars as strings. */
+const YAML_OPTIONS = { tokensMax: 300_000, schema: 'failsafe', uniqueKeys: false } as const;
 
 /**
  * Parses and validates the text of a policy file.
@@ -37,7 +39,7 @@ export async function parsePolicyAsync(text: string, file: string): Promise<Poli
 }
 
 function* policySteps(text: string, file: string): Generator<undefined, Policy> {
-  const yaml = new YamlReader(yield* yamlSteps(text));
+  const yaml = new YamlReader(yield* yamlSteps(text, YAML_OPTIONS));
   const policy = new PolicyParser(yaml).parse(createHash('sha256').update(text).digest('hex').slice(0, 8));
   if (yaml.problems.length > 0)
     throw new ServerError('CONFIGURATION', describe(yaml.problems, file, mistakeHint('YAML', text)));

@@ -84,6 +84,20 @@ cluster: [{ to: a, allow: observe }]`);
     expect([...policy.content.owners.subject.keys()]).toEqual(['A']);
   });
 
+  it('refuses deep nesting, at a start and at a reload', async () => {
+    const text = `grants:\n  ${'['.repeat(1_000_000)}`;
+    const message = /^p\.yaml:2: the file has more than 100 levels of nesting, which is the limit$/;
+    expect(() => parsePolicy(text, 'p.yaml')).toThrow(message);
+    await expect(parsePolicyAsync(text, 'p.yaml')).rejects.toThrow(message);
+  });
+
+  it('accepts 10,000 grants, and refuses too many tokens', { tags: 'slow' }, () => {
+    const grants = (count: number) =>
+      `grants:\n${'  - { to: anyone, path: /a, allow: [read, write] }\n'.repeat(count)}`;
+    expect(parse(grants(10_000)).content.grants).toHaveLength(10_000);
+    expect(() => parse(grants(20_000))).toThrow('more than 300000 YAML tokens');
+  });
+
   it('is read the same in turns, with other work in between', { tags: 'slow' }, async () => {
     const text = `grants:\n${'  - { to: anyone, path: /a, allow: read }\n'.repeat(300)}`;
     let turns = 0;

@@ -1,6 +1,6 @@
 import { yamlReason } from '@zkl/console/internal';
+import type { YamlSyntax } from '@zkl/console/syntax';
 import { isAlias, isMap, isNode, isScalar, isSeq, type LineCounter } from 'yaml';
-import type { YamlSyntax } from './yaml-syntax.js';
 
 /** A validation error and its line in the file. */
 export interface YamlProblem {
@@ -29,8 +29,9 @@ export class YamlReader {
   readonly root: YamlNode;
   readonly #lines: LineCounter;
 
-  constructor({ documents: [document, second], lines }: YamlSyntax) {
+  constructor({ documents: [document, second], lines, excess }: YamlSyntax) {
     this.#lines = lines;
+    if (excess !== undefined) this.note(excess, `the file has ${excess.reason}, which is the limit`);
     if (second !== undefined)
       this.note(lines.linePos(second.range[0]), 'the file must contain one YAML document, but a second starts here');
     // Report only the first syntax error, because later ones usually follow from it.
