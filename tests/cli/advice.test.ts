@@ -1,4 +1,3 @@
-import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
@@ -45,10 +44,4 @@ test('the shell and `txn` warn if JSON data has lost its quotes', async () => {
   expect(stderr).toContain('leaves {a:1}');
   expect(await site.dump('/json')).toEqual({ '.': '{a:1}' });
   expect(await stderrOf('txn', 'set /json {"a":2}')).toContain('leaves {a:2}');
-});
-
-test('writing a new token into a git repository prints a warning', async () => {
-  const directory = await site.files({});
-  await mkdir(join(directory, '.git'));
-  expect(await stderrOf('auth', 'token', 'app', '--out', join(directory, 'app.token'))).toContain('git ignores it');
 });

@@ -151,7 +151,7 @@ const UNCHECKED: [owner: string, names: string][] = [
   ['sdk.TokenGuard', 'admit'],
   ['sdk.PersistentEphemeral', 'set'],
   ['sdk.ServiceDirectory', 'follow'],
-  ['backup', 'backupSource renameFile'],
+  ['backup', 'backupSource makePrivateDirectory renameFile'],
   ['inspect', 'Inspector findPathProblem findDeadlocks escapeControls compareDigests'],
   ['inspect', 'missingClientsNotes clockNotes servingNotes securityNotes'],
   ['nest', 'ClusterHealth ZklModule'],

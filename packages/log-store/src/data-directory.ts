@@ -102,7 +102,7 @@ function weakLockWarning(directory: string, why: string): string {
 /** Creates the directory if it is missing, and checks that it is writable. */
 export async function prepareDirectory(directory: string): Promise<void> {
   try {
-    if (await makeDirectories(directory)) await writeGitIgnore(directory);
+    if (await makeDirectories(directory, 0o700)) await writeGitIgnore(directory);
     if (!(await stat(directory)).isDirectory()) throw notADirectory(directory);
     await checkDirectory(directory);
   } catch (error) {
@@ -123,16 +123,17 @@ export async function prepareDirectory(directory: string): Promise<void> {
  * Creates a directory and its parents. `mkdir` with `recursive` would never return on a file system
  * that responds with ENOENT to everything, such as /proc.
  *
+ * @param mode - Applies only to the directory itself, because other users may share its parents.
  * @returns Whether this call has created the directory.
  */
-async function makeDirectories(directory: string): Promise<boolean> {
+async function makeDirectories(directory: string, mode?: number): Promise<boolean> {
   const above = dirname(directory);
   if (await exists(directory)) return false;
   if (above !== directory) await makeDirectories(above);
   // For a path below a file, Windows reports ENOENT where other systems report ENOTDIR.
   if (!(await stat(above)).isDirectory()) throw notADirectory(above);
   try {
-    await mkdir(directory);
+    await mkdir(directory, mode);
     return true;
   } catch (error) {
     if (systemCodeOf(error) !== 'EEXIST') throw error;

@@ -18,7 +18,6 @@ export {
   type InspectOptions,
 } from './inspect.js';
 export type { LogPosition } from './log/segment-file.js';
-export { writeGitIgnore } from './directory/git-ignore.js';
 export { lockFolder, type FolderLock } from './directory/directory-lock.js';
 export { moveDataAside } from './move-data-aside.js';
 export { isDataFolder, RestoreTarget, type RestoredData } from './restore-target.js';

@@ -43,7 +43,7 @@ export interface SpawnOptions {
  */
 export async function spawnServer(options: SpawnOptions): Promise<SpawnedServer> {
   await setLargeLogAside(options.logFile);
-  const log = await open(options.logFile, 'a');
+  const log = await open(options.logFile, 'a', 0o600);
   try {
     const program = options.program === undefined ? findServerProgram() : ownProgram(options.program);
     const { child, identity: identified } = spawnIdentified(

@@ -21,7 +21,7 @@ const namesNow = async () => (await describeCertificates(join(options.folder, 's
 it('writes private files, without the key of the authority, and never replaces them', { tags: 'slow' }, async () => {
   const files = await writeClusterSecrets(options);
   const before = contentOf(options.folder);
-  expect(Object.keys(before)).toEqual([...files].sort());
+  expect(Object.keys(before)).toEqual(['.gitignore', ...files].sort());
   expect(Object.values(before)).not.toContain(contentOf(options.authorityFolder)['ca.key']);
   const open = files.filter((file) => (statSync(join(options.folder, file)).mode & 0o077) !== 0);
   if (process.platform !== 'win32') expect(open.filter((file) => !file.endsWith('.pem'))).toEqual([]);

@@ -1,7 +1,7 @@
 /** Creates the directory of secrets for `zkl cert cluster`. `deploy/` relies on its file names. */
 import { randomBytes } from 'node:crypto';
 import { existsSync, realpathSync } from 'node:fs';
-import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { readFile, rm, writeFile } from 'node:fs/promises';
 import { basename, dirname, join, resolve, sep } from 'node:path';
 import {
   altNameOf,
@@ -52,7 +52,8 @@ export async function writeClusterSecrets(options: ClusterSecretsOptions): Promi
 
   const unwritable = (error: unknown): UsageError =>
     new UsageError(`${folder} cannot be written: ${(error as Error).message}`, 'Choose another directory with --out.');
-  await mkdir(folder, { recursive: true, mode: 0o700 }).catch((error: unknown) => Promise.reject(unwritable(error)));
+  const { makePrivateDirectory } = await import('@zkl/client-sdk/backup');
+  await makePrivateDirectory(folder).catch((error: unknown) => Promise.reject(unwritable(error)));
   const authority = authorityFilesIn(authorityFolder);
   if (![authority.certFile, authority.keyFile].some(existsSync)) await writeAuthority({ folder: authorityFolder });
   await writeCertificate({ ...SERVER, folder, authority, names, days });

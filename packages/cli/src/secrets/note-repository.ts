@@ -1,17 +1,22 @@
-import { existsSync } from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
+import { spawnSync } from 'node:child_process';
+import { basename, dirname } from 'node:path';
 import { showName } from '../output/bytes.js';
 import type { Output } from '../output/output.js';
 
+/** The exit code of `git check-ignore` for a file in a repository that no pattern matches. */
+const NOT_IGNORED = 1;
+
 /**
- * Prints a note for each new secret in a git repository. Writing a `.gitignore` is not safe here:
- * the directory may be the user's own, or be copied whole, as by `kubectl create secret`.
+ * Prints a note for each new secret that git would commit. That happens only in a directory that
+ * zkl did not create, where a `.gitignore` could hide the user's own files.
  */
-export function noteRepository(output: Output, ...secrets: readonly string[]): void {
-  for (const path of secrets.filter((each) => isInRepository(resolve(each))))
-    output.note(`${showName(path)} is secret, and inside a git repository: make sure that git ignores it`);
+export function noteRepository(output: Output, ...files: readonly string[]): void {
+  for (const file of files.filter(isVisibleToGit))
+    output.note(`${showName(file)} is secret, and inside a git repository: make sure that git ignores it`);
 }
 
-function isInRepository(path: string): boolean {
-  return existsSync(join(path, '.git')) || (dirname(path) !== path && isInRepository(dirname(path)));
+function isVisibleToGit(file: string): boolean {
+  // The configuration of a repository can name a program as its file system monitor.
+  const words = ['-c', 'core.fsmonitor=false', '-C', dirname(file), 'check-ignore', '-q', `./${basename(file)}`];
+  return spawnSync('git', words, { stdio: 'ignore' }).status === NOT_IGNORED;
 }

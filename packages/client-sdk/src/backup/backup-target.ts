@@ -1,10 +1,11 @@
 // The destinations of a backup: a file, a directory in which the file is named, or a stream.
 import { randomBytes } from 'node:crypto';
-import { mkdir, open, readdir, realpath, rm, stat } from 'node:fs/promises';
+import { open, readdir, realpath, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join, sep } from 'node:path';
 import { ZklError } from '../base/api/zkl-error.js';
 import { badArguments } from '../base/options/validate.js';
 import type { BackupFacts } from './download.js';
+import { makePrivateDirectory } from './private-directory.js';
 import { renameFile } from './rename-file.js';
 
 /** The part of a Node.js `Writable` that a backup needs. */
@@ -69,7 +70,7 @@ export async function pathTarget(path: string, keep: number | undefined): Promis
 }
 
 async function folderTarget(folder: string, keep: number | undefined): Promise<Target> {
-  await mkdir(folder, { recursive: true, mode: 0o700 });
+  await makePrivateDirectory(folder);
   return async (attempt) => {
     // Delete only files that existed before, or two concurrent saves would delete each other's
     // file.

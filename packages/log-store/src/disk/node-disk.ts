@@ -30,7 +30,7 @@ const hasDurableWrites = process.platform === 'linux' && typeof fs.constants.O_D
 
 async function open(path: string, mode: OpenMode): Promise<DiskFile> {
   const fd = await new Promise<number>((resolve, reject) => {
-    fs.open(path, flagsOf(mode), 0o640, (error, opened) => (error === null ? resolve(opened) : reject(error)));
+    fs.open(path, flagsOf(mode), 0o600, (error, opened) => (error === null ? resolve(opened) : reject(error)));
   });
   return new NodeFile(fd, mode === 'durable' && !hasDurableWrites);
 }
@@ -43,7 +43,7 @@ function flagsOf(mode: OpenMode): number {
 }
 
 async function makeFolder(directory: string): Promise<void> {
-  await fsp.mkdir(directory, { recursive: true, mode: 0o750 });
+  await fsp.mkdir(directory, { recursive: true, mode: 0o700 });
 }
 
 async function syncFolder(directory: string): Promise<void> {

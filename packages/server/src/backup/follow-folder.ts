@@ -1,6 +1,7 @@
-import { mkdir, readdir, rm } from 'node:fs/promises';
+import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { writeGitIgnore, renameFile, lockFolder, LogStoreError, nodeDisk, type FolderLock } from '@zkl/log-store';
+import { makePrivateDirectory } from '@zkl/client-sdk/backup';
+import { renameFile, lockFolder, LogStoreError, nodeDisk, type FolderLock } from '@zkl/log-store';
 import { BackupError, unusable } from './backup-error.js';
 import { readBackupHead } from './backup-file.js';
 import { prunable, followPath, isFollowFolder, listFollowFiles } from './follow-files.js';
@@ -31,7 +32,7 @@ export class FollowFolder implements AsyncDisposable {
 
   /** Creates the directory if needed, and locks it. @throws BackupError */
   static async open(folder: string): Promise<FollowFolder> {
-    if ((await mkdir(folder, { recursive: true, mode: 0o700 })) !== undefined) await writeGitIgnore(folder);
+    await makePrivateDirectory(folder);
     const foreign = (await readdir(folder)).find((name) => !HARMLESS.test(name) && !UNFINISHED.test(name));
     if (foreign !== undefined && !(await isFollowFolder(folder))) {
       throw unusable(`${folder} contains other files, such as ${foreign}: use a new or empty directory`);

@@ -161,7 +161,7 @@ async function cluster(
   output.note(
     `keep ${authorityKeyFile} for --renew, and away from the servers: it can sign a certificate for any identity`,
   );
-  noteRepository(output, resolve(folder), authorityKeyFile);
+  noteRepository(output, resolve(folder, 'server.key'), authorityKeyFile);
 }
 
 async function show({ output }: Context, [file = '']: readonly string[]): Promise<void> {

@@ -99,7 +99,10 @@ async function exportSubtree(context: Context, path: string, options: Options): 
   await answer(context, facts, result(), () => [`${what} to ${showName(file)}`]);
 }
 
-/** Replaces a file atomically. An existing file keeps its permissions, and a link its target. */
+/**
+ * Replaces a file atomically. Only its owner can read a new file. An existing one keeps its
+ * permissions, and a link its target.
+ */
 async function replaceFile(file: string, chunks: Iterable<string>, signal: AbortSignal): Promise<void> {
   const existing = await stat(file).catch(() => undefined);
   const target = existing?.isFile() ? await realpath(file) : file;
@@ -107,7 +110,7 @@ async function replaceFile(file: string, chunks: Iterable<string>, signal: Abort
   try {
     // A pipe or a device must be written to, not replaced.
     if (existing && !existing.isFile()) return await writeFile(file, chunks, { signal });
-    const handle = await open(temporary, 'wx', existing?.mode);
+    const handle = await open(temporary, 'wx', existing?.mode ?? 0o600);
     try {
       if (existing) await handle.chmod(existing.mode);
       await writeFile(handle, chunks, { signal });
