@@ -12,7 +12,7 @@ afterAll(() => cleanup[Symbol.asyncDispose]());
 
 const modeOf = (path: string): number => statSync(path).mode & 0o777;
 
-async function newRepository(): Promise<{ readonly root: string; untracked(): string }> {
+async function newRepository(): Promise<{ readonly root: string; readonly untracked: () => string }> {
   const root = await site.files({});
   const git = (...words: string[]) =>
     execFileSync('git', ['-c', 'core.excludesFile=', ...words], { cwd: root, encoding: 'utf8', stdio: 'pipe' });

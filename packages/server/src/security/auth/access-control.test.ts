@@ -139,6 +139,7 @@ it('skips private, shared, weak, broken and unsuitable keys', () => {
     [{ kty: 'EC' }, 'not a public key of the kinds'],
     [null, 'not a public key of the kinds'],
     [{ ...good, crv: 'X25519' }, 'not a public key of the kinds'],
+    [{ ...good, kid: [[]] }, '"kid"'],
     [{ ...good, alg: 'ES256' }, '"alg"'],
     [{ ...good, use: 'x509-svid' }, '"use"'],
     [{ ...good, key_ops: ['encrypt'] }, '"key_ops"'],
