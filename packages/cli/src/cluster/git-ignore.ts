@@ -5,6 +5,8 @@ import { CLUSTER_FILE } from './cluster-file.js';
 
 const FILE = '.gitignore';
 const TEXT = '# The data and secrets of a local zkl cluster.\n*\n';
+/** Matches that text, and the one in a directory of certificates. */
+const OWN_TEXT = /^# .*\bzkl\b.*\n\*\n$/;
 const CLUSTER_ENTRY = /^(?:cluster\.json.*|\w+\.lock.*|peer\.secret|policy\.yaml|tls|server-\d+(?:\.log(?:\.1)?)?)$/;
 
 /**
@@ -24,8 +26,8 @@ async function isDedicated(folder: string, names: readonly string[]): Promise<bo
   return names.length === 0 || (names.includes(CLUSTER_FILE) && names.every((name) => CLUSTER_ENTRY.test(name)));
 }
 
-/** Removes the file that `addGitIgnore` wrote, if there is nothing left to ignore. */
+/** Removes the file that zkl wrote, if there is nothing left to ignore. */
 export async function removeGitIgnore(folder: string): Promise<void> {
-  const text = await readFile(join(folder, FILE), 'utf8').catch(() => undefined);
-  if (text === TEXT && (await readdir(folder)).length === 1) await rm(join(folder, FILE));
+  const text = await readFile(join(folder, FILE), 'utf8').catch(() => '');
+  if (OWN_TEXT.test(text) && (await readdir(folder)).length === 1) await rm(join(folder, FILE));
 }

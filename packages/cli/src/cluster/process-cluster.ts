@@ -324,9 +324,10 @@ export class ProcessCluster implements AsyncDisposable {
     await Promise.all(
       [...files, join(this.folder, CLUSTER_FILE)].map((path) => rm(path, { recursive: true, force: true })),
     );
-    await rmdir(join(this.folder, TLS_FOLDER)).catch(() => undefined);
-    await removeGitIgnore(this.folder);
-    await rmdir(this.folder).catch(() => undefined);
+    for (const directory of [join(this.folder, TLS_FOLDER), this.folder]) {
+      await removeGitIgnore(directory);
+      await rmdir(directory).catch(() => undefined);
+    }
     await this.close();
   }
 
