@@ -1,10 +1,11 @@
-/** A fake Kubernetes API server. It serves StatefulSets to the accounts that a Role allows. */
+/** A fake Kubernetes API server. It reads StatefulSets and applies ConfigMaps, as Roles allow. */
 import { once } from 'node:events';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import type { IncomingMessage, RequestListener } from 'node:http';
 import { createServer } from 'node:https';
 import type { ListenOptions } from 'node:net';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { authorityFilesIn, writeAuthority, writeCertificate } from '@zkl/server/certificates';
 import { temporaryDirectory, type Cleanup } from '../support/cleanup.js';
 import { find, type Manifest } from './manifests.js';
@@ -23,10 +24,10 @@ export interface ApiStandIn {
 export interface ApiStandInOptions {
   readonly namespace: string;
   /** The Kubernetes objects to serve. The array is read on each request, so tests may change it. */
-  readonly objects: readonly Manifest[];
+  readonly objects: Manifest[];
   /** A Unix socket, which other network namespaces can reach. Default: a free port on loopback. */
   readonly path?: string;
-  /** Answers all requests instead, for a test that needs more than StatefulSets. */
+  /** Answers all requests instead, for a test that needs other objects. */
   readonly listener?: RequestListener;
 }
 
@@ -38,9 +39,11 @@ export async function startApiStandIn(cleanup: Cleanup, options: ApiStandInOptio
   const [cert, key] = ['api.pem', 'api.key'].map((name) => readFileSync(join(folder, name)));
   const server = createServer({ cert, key }, (request, response) => {
     if (options.listener) return options.listener(request, response);
-    const [status, body] = api.fault ?? respond(request, options);
-    api.statuses.push(status);
-    response.writeHead(status, { 'content-type': 'application/json' }).end(body);
+    void text(request).then((sent) => {
+      const [status, body] = api.fault ?? respond(request, sent, options);
+      api.statuses.push(status);
+      response.writeHead(status, { 'content-type': 'application/json' }).end(body);
+    });
   });
   const where: ListenOptions = options.path === undefined ? { host: '127.0.0.1', port: 0 } : { path: options.path };
   await once(server.listen(where), 'listening');
@@ -62,11 +65,16 @@ export async function startApiStandIn(cleanup: Cleanup, options: ApiStandInOptio
 }
 
 /** Authorizes and answers a request. A bearer token is simply the name of its service account. */
-function respond({ url = '', headers }: IncomingMessage, { namespace, objects }: ApiStandInOptions): [number, string] {
+function respond(
+  { method, url = '', headers }: IncomingMessage,
+  sent: string,
+  { namespace, objects }: ApiStandInOptions,
+): [number, string] {
+  const needed = method === 'PATCH' ? ['create', 'patch'] : ['get'];
   const account = /^Bearer (.+)/.exec(headers.authorization ?? '')?.[1] ?? '';
   if (find(objects, 'ServiceAccount', account) === undefined) return [401, '{}'];
   const [, group = '', inNamespace, resource = '', name = ''] =
-    /^\/apis\/(\w+)\/v1\/namespaces\/([^/]+)\/(\w+)\/([^/]+)$/.exec(url) ?? [];
+    /^\/(?:api|apis\/(\w+))\/v1\/namespaces\/([^/]+)\/(\w+)\/([^/?]+)/.exec(url) ?? [];
   const isAllowed = objects
     .filter((one) => one.kind === 'RoleBinding')
     .filter(({ subjects }) => subjects?.some((one) => one.kind === 'ServiceAccount' && one.name === account))
@@ -76,9 +84,15 @@ function respond({ url = '', headers }: IncomingMessage, { namespace, objects }:
         apiGroups?.includes(group) &&
         resources?.includes(resource) &&
         resourceNames?.includes(name) &&
-        verbs.includes('get'),
+        needed.every((verb) => verbs.includes(verb)),
     );
   if (!isAllowed || inNamespace !== namespace) return [403, '{}'];
+  if (method === 'PATCH') {
+    if (headers['content-type'] !== 'application/apply-patch+yaml') return [415, '{}'];
+    if (find(objects, 'ConfigMap', name) !== undefined) return [200, sent];
+    objects.push(JSON.parse(sent) as Manifest);
+    return [201, sent];
+  }
   const found = find(objects, 'StatefulSet', name);
   return found === undefined ? [404, '{}'] : [200, JSON.stringify(found)];
 }

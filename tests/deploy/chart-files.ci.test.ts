@@ -78,7 +78,7 @@ describe.skipIf(!hasHelm())('files from the chart (need helm)', () => {
   // The values are JSON here, so a number is what YAML makes of an unquoted word.
   it('passes restore.flags on unchanged, or refuses them before a server stops', async () => {
     const argsOf = async (flags: unknown[], from = 'volume'): Promise<string[]> =>
-      podsOf(await render({ bootstrap: false, restore: { from, setAside: 'a', flags } })).flatMap(({ containers }) =>
+      podsOf(await render({ restore: { from, setAside: 'a', flags } })).flatMap(({ containers }) =>
         containers.flatMap(({ args = [] }) => args),
       );
     const flags = ['--until', '0x300000a2f', '--after-token', 281_492_156_579_847];
@@ -88,8 +88,8 @@ describe.skipIf(!hasHelm())('files from the chart (need helm)', () => {
     expect(await argsOf(['--until', 0x3_0000_0a2f], '')).not.toContain('--until');
   });
 
-  it('with bootstrap: false, the alerts are those of deploy/monitoring and of the Jobs', async () => {
-    const rules = await rulesOf({ bootstrap: false, monitoring: { podMonitor: true, rules: true } });
+  it('the alerts are those of deploy/monitoring and of the Jobs', async () => {
+    const rules = await rulesOf({ monitoring: { podMonitor: true, rules: true } });
     expect(rules).toEqual([
       parse(readSource('deploy/monitoring/alerts.yaml')),
       { groups: [expect.objectContaining({ name: 'zkl-jobs' })] },
@@ -97,7 +97,7 @@ describe.skipIf(!hasHelm())('files from the chart (need helm)', () => {
   });
 
   it.skipIf(!succeeds('command -v promtool'))('ZklCronJobFails fires while the last run has no success', async () => {
-    const [rules] = await rulesOf({ bootstrap: false, monitoring: { podMonitor: true } });
+    const [rules] = await rulesOf({ monitoring: { podMonitor: true } });
     const labels = '{namespace="coordination",cronjob="zkl-backup"}';
     const alert = {
       exp_labels: { namespace: 'coordination', cronjob: 'zkl-backup', severity: 'warning' },

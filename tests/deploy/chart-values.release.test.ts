@@ -11,7 +11,6 @@ import { blocksOf, run } from './support.js';
 
 const documented = (heading: string): object => parse(blocksOf('kubernetes', heading, 'yaml')[0]!) as object;
 const restoring = (restore: object, more = {}): object => ({
-  bootstrap: false,
   restore: { from: 'volume', setAside: 'a', ...restore },
   ...more,
 });

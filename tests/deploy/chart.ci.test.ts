@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { find, parseManifests, type Manifest } from './manifests.js';
+import { environmentOf } from './pod-inputs.js';
 import { CHART, hasHelm, helm, podsOf, render } from './render-chart.js';
 import { mistakesIn } from './schema-mistakes.js';
 import { blocksOf, readSource } from './support.js';
@@ -72,13 +73,12 @@ describe.skipIf(!hasHelm())('the chart (needs helm)', () => {
     [{ env: { ZKL_TLS_MODE: 'off' } }, 'Remove env.ZKL_TLS_MODE'],
     [{ env: { ZKL_INITIAL_CLUSTER_STATE: 'auto' } }, 'Set bootstrap'],
     [{ existingSecret: 'a', policy: { enforce: true } }, 'never writes'],
-    [{ restore: { from: 'volume' } }, 'needs bootstrap: false'],
-    [{ bootstrap: false, restore: { from: 'remote' } }, 'needs backup.remote'],
-    [{ bootstrap: false, restore: { from: 'volume' } }, 'needs restore.setAside'],
-    [{ bootstrap: false, restore: { from: 'survivor' } }, 'needs restore.setAside'],
+    [{ restore: { from: 'remote' } }, 'needs backup.remote'],
+    [{ restore: { from: 'volume' } }, 'needs restore.setAside'],
+    [{ restore: { from: 'survivor' } }, 'needs restore.setAside'],
     [{ networkPolicy: { enabled: true } }, 'Set networkPolicy.apiServer'],
     [{ ...FULL, monitoring: { podMonitor: true } }, 'Set networkPolicy.scrapers'],
-    [{ bootstrap: false, restore: { from: 'volume', pod: 3 } }, 'less than replicas'],
+    [{ restore: { from: 'volume', pod: 3 } }, 'less than replicas'],
     [{ tls: { secret: 'zkl' } }, 'another name'],
     [{ tls: { secret: 'zkl-authority' } }, 'another name'],
     [{ policy: { callers: { a: { token: HASH }, b: { token: 'plain' } } } }, 'b.token to the hash'],
@@ -186,17 +186,36 @@ describe.skipIf(!hasHelm())('the chart (needs helm)', () => {
     expect(volumes![0]!.persistentVolumeClaim!.claimName).toBe('data-zkl-1');
   });
 
-  it('keeps bootstrap off with a ConfigMap that a rollback leaves', () => {
+  it('for a restore and with bootstrap: false, creates a ConfigMap that a rollback leaves', async () => {
     expect(find(plain, 'ConfigMap', 'zkl-begun')).toBeUndefined();
-    expect(find(full, 'ConfigMap', 'zkl-begun')).toMatchObject({
-      metadata: {
-        annotations: {
-          'helm.sh/hook': 'pre-install,pre-upgrade',
-          'helm.sh/hook-delete-policy': 'before-hook-creation',
+    for (const objects of [restoring, await render({ bootstrap: false })])
+      expect(find(objects, 'ConfigMap', 'zkl-begun')).toMatchObject({
+        metadata: {
+          annotations: {
+            'helm.sh/hook': 'pre-install,pre-upgrade',
+            'helm.sh/hook-delete-policy': 'before-hook-creation',
+          },
         },
-      },
-      data: { ZKL_INITIAL_CLUSTER_STATE: 'existing' },
-    });
+        data: { ZKL_INITIAL_CLUSTER_STATE: 'existing' },
+      });
+  });
+
+  it('takes only the initial cluster state from the ConfigMap that the pods create', () => {
+    const variablesWith = (begun?: Record<string, string>) => {
+      const configMap = (name: string) => (name === 'zkl-begun' ? begun : find(plain, 'ConfigMap', name)?.data);
+      const namespace = { name: 'shop', configMap, secret: () => undefined, claim: () => undefined };
+      return environmentOf(podOf(plain, 'StatefulSet').containers[0]!, namespace, 'zkl-0');
+    };
+    expect(variablesWith()).toMatchObject({ ZKL_INITIAL_CLUSTER_STATE: 'unanimous' });
+    const state = { ZKL_INITIAL_CLUSTER_STATE: 'existing' };
+    expect(variablesWith({ ...state, OTHER: 'a' })).toEqual({ ...variablesWith(), ...state });
+    expect(find(plain, 'Role', 'zkl-setup')!.rules!.at(-1)!.resourceNames).toContain('zkl-begun');
+  });
+
+  it('lets a first pod that starts alone accept other members', async () => {
+    const variable = { name: 'ZKL_RESTARTS_AS_EXISTING', value: '1' };
+    expect(envOf(await render(documented('One replica')))).toContainEqual(variable);
+    expect(envOf(plain)).not.toContainEqual(variable);
   });
 
   it("ends a restore before the manual's timeout", () => {
@@ -214,23 +233,19 @@ describe.skipIf(!hasHelm())('the chart (needs helm)', () => {
   });
 
   it('restores from a survivor without the backup volume', async () => {
-    const pod = podOf(
-      await render({ bootstrap: false, restore: { from: 'survivor', setAside: 'a' } }),
-      'Job',
-      'zkl-restore',
-    );
+    const pod = podOf(await render({ restore: { from: 'survivor', setAside: 'a' } }), 'Job', 'zkl-restore');
     expect(pod.containers[0]!.args).toEqual(['restore', '/data/zkl']);
     expect(JSON.stringify(pod)).not.toContain('zkl-backups');
   });
 
-  it("prints an application's settings, and a warning while it may bootstrap", async () => {
+  it("prints an application's settings, and no warning", async () => {
     const install = ['install', 'zkl', CHART, '--dry-run=client'];
     const notes = (await helm(install, documented('Install'))).split('NOTES:')[1];
     expect(notes).toContain('zkls+srv://zkl.coordination.svc.cluster.local');
     expect(notes).toContain('audience: zkl.coordination');
     expect(notes).toContain('serviceAccountName:');
     expect(notes).toContain('name: zkl-token');
-    expect(notes).toContain('may still bootstrap');
-    expect(await helm(install, FULL)).not.toContain('may still bootstrap');
+    expect(notes).toContain('kubectl delete configmap zkl-begun -n coordination');
+    expect(notes).not.toContain('WARNING');
   });
 });

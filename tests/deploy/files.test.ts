@@ -45,12 +45,13 @@ it('the pods of the embedding page start together, and find each other before th
   expect(blocksOf('embedded', 'On Kubernetes', 'js')[0]!.match(/[\w.-]+(?=:7001)/g)).toEqual(hosts);
 });
 
-it('the preStop hook times out early enough for the server to stop, and may only read its StatefulSet', () => {
+it('the preStop hook times out early enough for the server to stop, and the pods have only two rights', () => {
   const { containers, terminationGracePeriodSeconds } = find(objects, 'StatefulSet')!.spec!.template.spec!;
   const wait = /--wait (\d+)s$/.exec(containers[0]!.lifecycle!.preStop!.exec!.command!.join(' '))![1];
   expect(terminationGracePeriodSeconds! - Number(wait)).toBeGreaterThanOrEqual(30);
   expect(find(objects, 'Role')?.rules).toEqual([
     { apiGroups: ['apps'], resources: ['statefulsets'], resourceNames: ['zkl'], verbs: ['get'] },
+    { apiGroups: [''], resources: ['configmaps'], resourceNames: ['zkl-begun'], verbs: ['create', 'patch'] },
   ]);
 });
 
@@ -97,7 +98,7 @@ it('a kustomize restore that has not succeeded deletes nothing, and starts no se
 });
 
 it.each([
-  ...MANIFESTS,
+  ...MANIFESTS.filter((path) => path.includes('/cluster/')),
   'deploy/helm/zkl/templates/_env.tpl',
   'deploy/helm/zkl/templates/NOTES.txt',
   'deploy/helm/zkl/values.yaml',

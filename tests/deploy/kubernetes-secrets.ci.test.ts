@@ -111,6 +111,12 @@ describe('an installation', () => {
     expect(writes()).toEqual([]);
   });
 
+  it('makes no new credentials for a cluster that has served', async () => {
+    store.set('configmaps/zkl-begun', { data: {} });
+    await expect(hook()).rejects.toThrow('do not exist');
+    expect(writes()).toEqual([]);
+  });
+
   it.each([{ name: '../pods' }, { policy: 'a?b' }, { clusterDomain: '' }, { policy: undefined }])(
     'refuses the option %o',
     async (options) => {

@@ -54,7 +54,8 @@ function startServer(ordinal: number): Promise<Pod> {
   return pods.start(namespace, { ...template.spec!, hostname, subdomain: serviceName!, volumes });
 }
 
-const ready = (server: Pod) => expect.poll(() => server.probe('readinessProbe'), PATIENTLY).toBe(200);
+const ready = (server: Pod) =>
+  expect.poll(async () => (await server.hasStarted()) && server.probe('readinessProbe'), PATIENTLY).toBe(200);
 const loseVolume = (ordinal: number): void =>
   rmSync(pods.folderOf(namespace, `data-coord-${ordinal}`), { recursive: true });
 
@@ -81,7 +82,7 @@ async function scale(replicas: number): Promise<string[]> {
 async function restore(name: string, ordinal: number, replicas = 3): Promise<void> {
   await scale(0);
   const made = await apply(name);
-  expect(made.map(({ kind }) => kind)).toEqual(['ConfigMap', 'Job']);
+  expect(made.map(({ kind }) => kind)).toEqual(['Job']);
   const job = find(made, 'Job')!.spec!.template.spec!;
   expect(job.containers[0]?.image).toMatch(/^registry\.example\/zkl:/);
   await outputOf(await pods.start(namespace, job, 'coord-restore-x7k2p'));
@@ -145,7 +146,9 @@ describe.skipIf(!succeeds('command -v kubectl') || !canRunPods())('pods (need ku
     servers.push(first);
     await expect.poll(() => first.probe('livenessProbe'), PATIENTLY).toBe(200);
     expect(await first.probe('readinessProbe')).toBe(503);
+    expect([await first.hasStarted(), namespace.configMap('coord-begun')]).toEqual([false, undefined]);
     await scale(3);
+    expect(namespace.configMap('coord-begun')).toEqual({ ZKL_INITIAL_CLUSTER_STATE: 'existing' });
     await zkl(0, 'create', '/saved');
     await expect(first.exec('env', 'ZKL_TOKEN_FILE=', 'zkl', 'ls', '/')).rejects.toThrow('NO_AUTH');
   });

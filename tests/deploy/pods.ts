@@ -26,6 +26,8 @@ export interface Pod extends Started {
   probe(kind: 'readinessProbe' | 'livenessProbe'): Promise<number>;
   /** Updates the pod's mounted Secrets, as the kubelet would. */
   refresh(): void;
+  /** Runs the startup probe once, unless it has succeeded before, and returns whether it has. */
+  hasStarted(): Promise<boolean>;
   /** Runs the preStop hook, and returns its output. */
   preStop(): Promise<string>;
   /** Sends SIGTERM, and resolves with the exit code. */
@@ -38,11 +40,13 @@ export interface PodsOptions {
   readonly network: Network;
   /** The directory to mount at /opt/zkl. */
   readonly programs: string;
+  /** Other directories for /opt/zkl, by the image that has them. */
+  readonly images?: Data;
   /** Further executables for /usr/local/bin, by name. They stand for other images. */
   readonly tools?: Data;
   /** Variables for every container, unless its manifest sets them. */
   readonly variables?: Data;
-  /** A fake API server for the preStop hook. With a real one, leave this out. */
+  /** A fake API server for the hook and the probe. With a real one, leave this out. */
   readonly api?: PodApi;
   /** A plain host name resolves, as that of a service does in Compose. */
   readonly resolvesHostNames?: boolean;
@@ -105,7 +109,7 @@ export class Pods {
       const variables = environmentOf(one, namespace, name);
       const words = [...(one.command ?? imageSettings().entrypoint), ...(one.args ?? [])];
       return {
-        sandbox: [...this.#sandbox(spec, variables), ...mount(one), ...account, '--remount-ro', '/'],
+        sandbox: [...this.#sandbox(spec, one, variables), ...mount(one), ...account, '--remount-ro', '/'],
         command: words.map((word) => expand(word, variables)),
       };
     };
@@ -130,6 +134,13 @@ export class Pods {
       this.#writeNames();
     });
     cleanup.add(() => kill({ ...main, ended }));
+    const execWithApi = async (command: readonly string[]): Promise<string> => {
+      const forwarder = await this.#forwardApi(enter);
+      const started = start([...within, ...command]);
+      cleanup.add(() => kill(started));
+      return outputOf(started).finally(() => forwarder && kill(forwarder));
+    };
+    let hasStarted = container.startupProbe === undefined;
     return {
       ...main,
       address,
@@ -137,12 +148,12 @@ export class Pods {
       enter: within,
       refresh: () => void mount(container),
       exec: (...words) => outputOf(start([...within, ...words])),
-      preStop: async () => {
-        const forwarder = await this.#forwardApi(enter);
-        const hook = start([...within, ...container.lifecycle!.preStop!.exec!.command!]);
-        cleanup.add(() => kill(hook));
-        return outputOf(hook).finally(() => forwarder && kill(forwarder));
-      },
+      hasStarted: async () =>
+        (hasStarted ||= await execWithApi(container.startupProbe!.exec!.command!).then(
+          () => true,
+          () => false,
+        )),
+      preStop: () => execWithApi(container.lifecycle!.preStop!.exec!.command!),
       probe: async (kind) => {
         const { path, port } = container[kind]!.httpGet!;
         const url = `http://${address}:${container.ports!.find(({ name }) => name === port)!.containerPort}${path}`;
@@ -172,8 +183,9 @@ export class Pods {
     return directory ? ['--ro-bind', directory, '/var/run/secrets/kubernetes.io/serviceaccount'] : [];
   }
 
-  #sandbox({ hostname = 'pod', securityContext }: IPodSpec, own: Data): string[] {
-    const { folder, programs, tools = {}, api } = this.#options;
+  #sandbox({ hostname = 'pod', securityContext }: IPodSpec, { image = '' }: IContainer, own: Data): string[] {
+    const { folder, images = {}, tools = {}, api } = this.#options;
+    const programs = images[image] ?? this.#options.programs;
     const variables = {
       ...imageSettings().env,
       ...(api && API_VARIABLES),

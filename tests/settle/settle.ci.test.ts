@@ -43,8 +43,8 @@ const COMMANDS_WITHOUT_ROW = [
   ...['cert ca', 'cert server', 'cert client', 'cert cluster', 'cert show', 'schedules preview'],
   // The shell's name for `cluster kill`.
   'kill',
-  // It takes its addresses from its pod. The tests of the pods run it.
-  'kubernetes pre-stop',
+  // These take their addresses from their pod. The tests of the pods run them.
+  ...['kubernetes pre-stop', 'kubernetes startup-probe'],
 ];
 
 const isClass = (value: unknown): boolean => /^class\b/.test(String(value));

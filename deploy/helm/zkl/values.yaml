@@ -3,9 +3,9 @@
 image: ''
 # Use an odd number. 1 needs initialMembers: 1.
 replicas: 3
-# Set this to false once the cluster runs. Servers that have lost all their volumes then wait for a
-# restore. Otherwise they start an empty cluster, whose fencing tokens begin again.
-# To turn it on again, also delete the ConfigMap NAME-begun.
+# Allows the first start of a cluster. Once that has served, its pods create the ConfigMap
+# NAME-begun, and wait for a restore if they lose all volumes. false makes them wait in a new
+# namespace too. For a new, empty cluster, delete that ConfigMap.
 bootstrap: true
 cpu: 500m
 # Limits the size of the data.
@@ -99,8 +99,8 @@ networkPolicy:
 
 # For the Prometheus Operator.
 monitoring:
-  # Also adds the alert ZklMayBootstrap while bootstrap is true, and ZklCronJobFails for backups,
-  # uploads and renewals, which needs kube-state-metrics.
+  # Also adds the alert ZklCronJobFails for backups, uploads and renewals, which needs
+  # kube-state-metrics.
   podMonitor: false
   # The other alerts cover all clusters, so turn them on in one release.
   rules: false

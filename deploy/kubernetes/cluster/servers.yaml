@@ -9,7 +9,8 @@ spec:
   selector:
     matchLabels: { app.kubernetes.io/name: zkl }
 ---
-# The preStop hook reads the StatefulSet, to distinguish a scale-down from a restart.
+# The preStop hook reads the StatefulSet, to distinguish a scale-down from a restart. The startup
+# probe creates one ConfigMap.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -21,8 +22,8 @@ metadata:
   name: zkl-defaults
   labels: { app.kubernetes.io/name: zkl }
 data:
-  # `unanimous` starts a new cluster when all initial members are running and empty. Afterwards this
-  # must be `existing`, so that servers that have lost all their volumes wait for a restore.
+  # `unanimous` starts a new cluster when all initial members are running and empty. With `existing`,
+  # they wait for a restore.
   ZKL_INITIAL_CLUSTER_STATE: unanimous
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -31,6 +32,7 @@ metadata:
   name: zkl
 rules:
   - { apiGroups: [apps], resources: [statefulsets], resourceNames: [zkl], verbs: [get] }
+  - { apiGroups: [''], resources: [configmaps], resourceNames: [zkl-begun], verbs: [create, patch] }
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -103,9 +105,6 @@ spec:
           image: zkl
           envFrom:
             - configMapRef: { name: zkl-defaults }
-            # This ConfigMap is created after the first start, and overrides the first. It
-            # prevents any bootstrap.
-            - configMapRef: { name: zkl-begun, optional: true }
           env:
             - name: NAMESPACE
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
@@ -137,6 +136,11 @@ spec:
             # For the hook, which needs the right `operate`, and `kubectl exec zkl-0 -- zkl status`.
             - { name: ZKL_CA_FILE, value: /secrets/ca.pem }
             - { name: ZKL_TOKEN_FILE, value: /secrets/ops.token }
+            # Overrides the default once the cluster has served. The pods can write this ConfigMap,
+            # so it must not set other variables.
+            - name: ZKL_INITIAL_CLUSTER_STATE
+              valueFrom:
+                configMapKeyRef: { name: zkl-begun, key: ZKL_INITIAL_CLUSTER_STATE, optional: true }
           lifecycle:
             # In a scale-down, this keeps the server running until it is removed from the cluster.
             preStop:
@@ -146,6 +150,14 @@ spec:
           ports:
             - { name: zkl, containerPort: 7001 }
             - { name: admin, containerPort: 7070 }
+          # Creates the ConfigMap above once the server is ready, so no pod is ready without it.
+          startupProbe:
+            exec:
+              command: [sh, -c, 'test "$ZKL_INITIAL_CLUSTER_STATE" = existing || exec zkl kubernetes startup-probe']
+            periodSeconds: 2
+            timeoutSeconds: 15
+            # A restart would not help a pod that waits for the others.
+            failureThreshold: 1000000
           readinessProbe:
             httpGet: { path: /readyz, port: admin }
             periodSeconds: 2

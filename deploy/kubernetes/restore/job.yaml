@@ -1,17 +1,4 @@
 # Generated from the chart by deploy/helm/render.sh. You can edit your own copy.
-# Empty servers must not bootstrap a new cluster, even if older settings are applied again.
-apiVersion: v1
-kind: ConfigMap
-metadata:
-  name: zkl-begun
-  labels: { app.kubernetes.io/name: zkl-restore }
-  annotations:
-    helm.sh/resource-policy: keep
-    argocd.argoproj.io/sync-options: Prune=false,Delete=false
-    kustomize.toolkit.fluxcd.io/prune: disabled
-data:
-  ZKL_INITIAL_CLUSTER_STATE: existing
----
 apiVersion: batch/v1
 kind: Job
 metadata:

@@ -44,7 +44,6 @@ client.stop()`;
 
 const cleanup = new Cleanup();
 let cluster: TestKubernetes;
-let firstNotes: string;
 
 const secret = async (name: string) => (await cluster.api<ISecret>('GET', `${SECRETS}/${name}`)).data!;
 const bucket = (): string => join(cluster.folder, 's3/my-bucket');
@@ -133,7 +132,7 @@ beforeAll(async () => {
   const addValues = (heading: string) =>
     appendFileSync(join(cluster.folder, 'values.yaml'), `${manual(heading, 'yaml')[0]}\n`);
   addValues('Install');
-  firstNotes = await cluster.type(install);
+  await cluster.type(install);
   addValues('Protect the data');
   await cluster.type(protect);
 });
@@ -149,8 +148,6 @@ it('install: an application connects with the settings in the notes, and has onl
   await expect(cluster.type('kubectl exec -n shop first -- zkl create /other')).rejects.toThrow('NO_AUTH');
   const anonymous = 'kubectl exec -n shop first -- env ZKL_TOKEN_FILE= zkl ls /billing';
   await expect(cluster.type(anonymous)).rejects.toThrow('NO_AUTH');
-  expect(firstNotes).toContain('may still bootstrap');
-  expect(await cluster.type('helm get notes zkl')).not.toContain('may still bootstrap');
 });
 
 it('rights: pods must be restricted, and the service accounts have only what they need', async () => {
@@ -158,7 +155,13 @@ it('rights: pods must be restricted, and the service accounts have only what the
   const as = (account: string, words: string) =>
     cluster.type(`kubectl ${words} --as system:serviceaccount:${NAMESPACE}:${account}`);
   await as('zkl', 'get statefulset/zkl');
-  for (const words of ['get statefulsets', 'get secret/zkl', 'scale statefulset/zkl --replicas=3'])
+  for (const words of [
+    'get statefulsets',
+    'get secret/zkl',
+    'scale statefulset/zkl --replicas=3',
+    'create configmap other',
+    'delete configmap zkl-begun',
+  ])
     await expect(as('zkl', words)).rejects.toThrow('forbidden');
   await expect(as('zkl-renew', 'get secret/zkl-rclone')).rejects.toThrow('forbidden');
   for (const account of ['zkl-renew', 'zkl-setup'])
@@ -197,7 +200,6 @@ it('upgrade, 3 to 5 to 3 pods, rollback and renewal, with one lock held througho
   await cluster.expectVoters(5);
   await cluster.type(next, 'kubectl wait pod/zkl-3 pod/zkl-4 --for=delete --timeout=2m');
   await cluster.expectVoters(3);
-  // The first revision has `bootstrap: true`.
   await restartAll('helm rollback zkl 1 --wait');
   expect(await cluster.type('kubectl exec zkl-0 -- printenv ZKL_INITIAL_CLUSTER_STATE')).toBe('existing');
   expect(await secret('zkl')).toEqual(secrets);

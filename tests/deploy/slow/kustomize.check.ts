@@ -38,13 +38,16 @@ async function expectNoRestart(...commands: string[]): Promise<void> {
   expect(await uids()).toBe(before);
 }
 
+const restoreTo = (pod: string) =>
+  cluster.type(`sed -i 's/hostname: zkl-.*/hostname: ${pod}/' deploy/kubernetes/restore/job.yaml`);
+
 describe('current manifests', () => {
   useCluster(install);
 
   it('start: three pods serve, one may be evicted, and bootstrapping is off', async () => {
     await cluster.expectVoters(3);
     await cluster.type(`kubectl wait pdb/zkl --for=jsonpath='{.status.disruptionsAllowed}'=1`);
-    expect(await cluster.type('kubectl get configmap zkl-defaults -o jsonpath={.data.*}')).toBe('existing');
+    expect(await cluster.type('kubectl get configmap zkl-begun -o jsonpath={.data.*}')).toBe('existing');
   });
 
   it('renewal: each server reloads the certificate', async () => {
@@ -66,10 +69,9 @@ describe('current manifests', () => {
     expect(await cluster.zkl('zkl-1', 'ls / --server 2')).toContain('saved');
   });
 
-  it('restore from a backup', async () => {
+  it('restore from a backup, after the loss of all volumes', async () => {
     const listed = await cluster.type(
-      // The Job mounts both volumes, so the manual asks for a pod in the backups' zone.
-      `kubectl annotate pvc zkl-backups ${SELECTED_NODE}=$(kubectl get pod zkl-0 -o jsonpath={.spec.nodeName})`,
+      `kubectl annotate pvc zkl-backups ${SELECTED_NODE}=a`,
       backUp,
       'kubectl scale deployment/zkl-backups --replicas=1',
       'kubectl rollout status deployment/zkl-backups',
@@ -78,12 +80,18 @@ describe('current manifests', () => {
     );
     expect(listed).toContain('.zklb');
     await cluster.zkl('zkl-0', 'create /not-saved');
+    const empty = await cluster.loseAllVolumes();
+    // The Job mounts both volumes, so the manual asks for a pod in the backups' zone.
+    const inZone = 'kubectl get pods -l app.kubernetes.io/name=zkl --field-selector spec.nodeName=a';
+    await restoreTo(await cluster.type(`${inZone} -o jsonpath={..hostname}`));
     // Run the first commands twice, like an operator who retries after the servers have stopped.
     await cluster.type(...restore[0]!.split('\n').slice(0, 2), ...restore);
     expect((await cluster.zkl('zkl-2', 'ls /')).match(/\S*saved/g)).toEqual(['saved']);
+    for (const { log } of empty) expect(log()).not.toContain('"event":"serving"');
   });
 
   it('restore from the surviving volume after two of three are lost', async () => {
+    await restoreTo('zkl-0');
     await cluster.zkl('zkl-0', 'create /survived');
     await cluster.type('kubectl delete pvc data-zkl-1 data-zkl-2 --wait=false', 'kubectl delete pod zkl-1 zkl-2');
     for (const name of ['zkl-1', 'zkl-2'])
@@ -95,11 +103,11 @@ describe('current manifests', () => {
 });
 
 describe('the manifests', () => {
-  useCluster(install.slice(0, install.indexOf(ROLLOUT)), ROLLOUT);
+  useCluster(install);
 
   it('adoption: Helm takes over without a restart, and can then upgrade', async () => {
     const image = await cluster.type('kubectl get pod zkl-0 -o jsonpath={.spec.containers[0].image}');
-    writeFileSync(join(cluster.folder, 'values.yaml'), `image: ${image}\nexistingSecret: zkl\nbootstrap: false\n`);
+    writeFileSync(join(cluster.folder, 'values.yaml'), `image: ${image}\nexistingSecret: zkl\n`);
     await expectNoRestart(...blocksOf('kubernetes', 'Move to Helm'));
     const before = cluster.servers();
     await cluster.type('helm upgrade zkl deploy/helm/zkl -f values.yaml --wait --set image=registry.example/zkl:next');

@@ -167,7 +167,8 @@ export class PodRunner {
     const goesOn = exitCode === null || spec?.restartPolicy === 'Always';
     const phase = goesOn ? 'Running' : exitCode === 0 ? 'Succeeded' : 'Failed';
     const hasProbe = spec?.containers[0]?.readinessProbe !== undefined;
-    const ready = exitCode === null && (!hasProbe || (await pod.probe('readinessProbe')) === 200) ? 'True' : 'False';
+    const hasStarted = exitCode === null && (await pod.hasStarted());
+    const ready = hasStarted && (!hasProbe || (await pod.probe('readinessProbe')) === 200) ? 'True' : 'False';
     if (phase === status?.phase && ready === status.conditions?.find(({ type }) => type === 'Ready')?.status) return;
     const conditions = [{ type: 'Ready', status: ready, lastTransitionTime: new Date().toISOString() }];
     const patch = { metadata: { uid: metadata?.uid }, status: { phase, conditions } };

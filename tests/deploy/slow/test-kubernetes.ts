@@ -7,6 +7,7 @@ import { expect } from 'vitest';
 import { NameServer } from '../../sdk/name-server.js';
 import { temporaryDirectory, type Cleanup } from '../../support/cleanup.js';
 import { BRIDGE_ADDRESS, createNetwork, type Network } from '../network.js';
+import type { Data } from '../pod-inputs.js';
 import type { Pod } from '../pods.js';
 import { kill, PATIENTLY, report, ROOT, run, start } from '../support.js';
 import { startControlPlane, type Api } from './control-plane.js';
@@ -45,6 +46,8 @@ export interface TestKubernetes extends AsyncDisposable {
   zkl(pod: string, words: string): Promise<string>;
   /** Waits until the first `count` pods are the only members, and each is a voter that counts. */
   expectVoters(count: number, name?: string): Promise<void>;
+  /** Deletes the claims and pods of all three servers, and checks that the new pods only wait. */
+  loseAllVolumes(): Promise<Pod[]>;
   readonly reportLogs: () => void;
 }
 
@@ -56,7 +59,7 @@ async function startDns(cleanup: Cleanup, { enter }: Network): Promise<NameServe
 }
 
 /** Dispose of the result before `cleanup`, so that no pod starts while the others are killed. */
-export async function startKubernetes(cleanup: Cleanup): Promise<TestKubernetes> {
+export async function startKubernetes(cleanup: Cleanup, images: Data = {}): Promise<TestKubernetes> {
   need('bwrap', 'curl', 'helm', 'rclone');
   const folder = await temporaryDirectory(cleanup);
   for (const path of ['deploy/helm', 'deploy/kubernetes'])
@@ -65,9 +68,10 @@ export async function startKubernetes(cleanup: Cleanup): Promise<TestKubernetes>
   const { shell, api } = await startControlPlane(cleanup, folder, network);
   await createZones(api);
   const tools = { rclone: await run(['sh', '-c', 'command -v rclone']) };
-  const options = { cleanup, folder, network, programs: PACKED, tools, variables: VARIABLES };
+  const options = { cleanup, folder, network, programs: PACKED, images, tools, variables: VARIABLES };
   const runner = new PodRunner(api, await startDns(cleanup, network), options);
   const zkl = (pod: string, words: string) => shell(`kubectl exec -n ${NAMESPACE} ${pod} -- zkl ${words}`);
+  const servers = () => [0, 1, 2].map((ordinal) => runner.running.get(`${NAMESPACE}/zkl-${ordinal}`)!);
   return {
     folder,
     network,
@@ -76,7 +80,7 @@ export async function startKubernetes(cleanup: Cleanup): Promise<TestKubernetes>
     zkl,
     type: (...blocks) => shell(blocks.join('\n')),
     pod: (name) => runner.running.get(`${NAMESPACE}/${name}`),
-    servers: () => [0, 1, 2].map((ordinal) => runner.running.get(`${NAMESPACE}/zkl-${ordinal}`)!),
+    servers,
     async expectVoters(count, name = 'zkl') {
       type Listed = { members: { address: string; role: string; counts: boolean }[] };
       const members = async () =>
@@ -85,6 +89,15 @@ export async function startKubernetes(cleanup: Cleanup): Promise<TestKubernetes>
           .sort();
       const voters = Array.from({ length: count }, (_, ordinal) => `${name}-${ordinal} voter true`);
       await expect.poll(members, { ...PATIENTLY, interval: 2000 }).toEqual(voters);
+    },
+    async loseAllVolumes() {
+      await shell(`kubectl scale statefulset/zkl --replicas=0 -n ${NAMESPACE}
+        kubectl delete pvc -l app.kubernetes.io/name=zkl -n ${NAMESPACE}
+        kubectl scale statefulset/zkl --replicas=3 -n ${NAMESPACE}`);
+      for (const ordinal of [0, 1, 2])
+        await expect.poll(() => servers()[ordinal]?.log(), PATIENTLY).toContain('WAITS_FOR_DATA');
+      for (const server of servers()) expect(await server.probe('readinessProbe')).toBe(503);
+      return servers();
     },
     reportLogs: () => runner.running.forEach(({ log }, name) => report(`${name}: ${log().slice(-2000)}`)),
     [Symbol.asyncDispose]: runner.run(),

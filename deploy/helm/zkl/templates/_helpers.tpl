@@ -69,6 +69,11 @@ annotations: {{ toJson . }}
 {{- end }}
 {{- end }}
 
+{{/* Whether empty servers may start a new cluster, unless the ConfigMap NAME-begun exists. */}}
+{{- define "zkl.mayBootstrap" -}}
+{{- if and .Values.bootstrap (not .Values.restore.from) }}true{{ end -}}
+{{- end }}
+
 {{/* Whether the cluster starts, or is restored, with one member, which then needs no other. */}}
 {{- define "zkl.hasOneMember" -}}
 {{- with .Values.env.ZKL_MEMBERS }}

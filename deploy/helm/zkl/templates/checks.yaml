@@ -39,7 +39,7 @@
 {{- if and (eq (int .Values.replicas) 1) (not $startsAlone) }}
 {{- fail "replicas: 1 needs initialMembers: 1, which is for a new cluster only. A cluster that began with three pods keeps at least three." }}
 {{- end }}
-{{- if and $startsAlone (gt (int .Values.replicas) 1) .Values.bootstrap }}
+{{- if and $startsAlone (gt (int .Values.replicas) 1) (include "zkl.mayBootstrap" .) }}
 {{- fail "With initialMembers: 1, install one replica, and add the others with bootstrap: false. The first pod would otherwise start a second cluster after losing its volume." }}
 {{- end }}
 
@@ -55,9 +55,6 @@
 {{- with .Values.restore }}
 {{- if and .from (ge (int .pod) (int $.Values.replicas)) }}
 {{- fail "restore.pod must be less than replicas, or the restored server never starts." }}
-{{- end }}
-{{- if and .from $.Values.bootstrap }}
-{{- fail "restore.from needs bootstrap: false, so that no empty cluster can start." }}
 {{- end }}
 {{- if and (eq .from "remote") (not $.Values.backup.remote) }}
 {{- fail "restore.from: remote needs backup.remote." }}
@@ -89,7 +86,7 @@
 
 {{- with .Values.networkPolicy }}
 {{- if and .enabled (not .apiServer) }}
-{{- fail "Set networkPolicy.apiServer: the Jobs and the preStop hook need the Kubernetes API." }}
+{{- fail "Set networkPolicy.apiServer: the Jobs and the servers' pods need the Kubernetes API." }}
 {{- end }}
 {{- if and .enabled $.Values.monitoring.podMonitor (not .scrapers) }}
 {{- fail "Set networkPolicy.scrapers, so that Prometheus can read the metrics." }}

@@ -23,31 +23,6 @@ metadata: { name: {{ $name }}, labels: {{ toJson .Values.monitoring.labels }} }
 spec:
   {{- .Files.Get "files/alerts.yaml" | replace "runbook_url: '" (print "runbook_url: '" $sources) | nindent 2 }}
 {{- end }}
-{{- if and .Values.bootstrap (or .Values.monitoring.podMonitor .Values.monitoring.rules) }}
-{{- $id := include "zkl.clusterId" . }}
----
-# The servers cannot report this, because they learn of `bootstrap: false` only when they restart.
-apiVersion: monitoring.coreos.com/v1
-kind: PrometheusRule
-metadata: { name: {{ $name }}-bootstrap, labels: {{ toJson .Values.monitoring.labels }} }
-spec:
-  groups:
-    - name: zkl-bootstrap
-      rules:
-        # A new cluster has only the root. A lock's znodes exist only briefly, so look back a day.
-        - alert: ZklMayBootstrap
-          expr: max by (cluster_id) (max_over_time(zkl_znodes{cluster_id={{ quote $id }}}[1d])) > 1
-          for: 15m
-          labels: { severity: warning }
-          annotations:
-            summary: '{{ $id }}: would start empty after losing its volumes. Set bootstrap: false'
-            description: >-
-              Set initialClusterState to existing on every server (--initial-cluster-state existing,
-              ZKL_INITIAL_CLUSTER_STATE=existing, or bootstrap: false with Helm). Restart them one
-              at a time, and run `zkl status --wait` before each restart. `zkl
-              status` shows the details.
-            runbook_url: '{{ $sources }}docs/operating/problems.md#zklmaybootstrap'
-{{- end }}
 {{- if or .Values.monitoring.podMonitor .Values.monitoring.rules }}
 {{- $jobs := printf `{namespace="%s",cronjob=~"%s-(backup|renew)"}` .Release.Namespace $name }}
 ---

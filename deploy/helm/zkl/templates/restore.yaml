@@ -91,9 +91,10 @@ spec:
         - { name: rclone, secret: { secretName: {{ quote .Values.backup.rcloneSecret }} } }
         {{- end }}
 {{- end }}
-{{- if or .Values.kustomize (not .Values.bootstrap) }}
+{{- if not (include "zkl.mayBootstrap" .) }}
 ---
-# Empty servers must not bootstrap a new cluster, even if older settings are applied again.
+# Empty servers must not bootstrap a new cluster, even if older settings are applied again. In a new
+# namespace, no startup probe has created this.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -101,11 +102,9 @@ metadata:
   labels: { app.kubernetes.io/name: {{ $name }}-restore }
   annotations:
     {{- include "zkl.keep" . | nindent 4 }}
-    {{- if not .Values.kustomize }}
     # A hook outlasts a rollback, and can replace a ConfigMap that Helm does not own.
     helm.sh/hook: pre-install,pre-upgrade
     helm.sh/hook-delete-policy: before-hook-creation
-    {{- end }}
 data:
   ZKL_INITIAL_CLUSTER_STATE: existing
 {{- end }}

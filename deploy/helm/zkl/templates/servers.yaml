@@ -31,7 +31,8 @@ spec:
   selector:
     matchLabels: { app.kubernetes.io/name: {{ $name }} }
 ---
-# The preStop hook reads the StatefulSet, to distinguish a scale-down from a restart.
+# The preStop hook reads the StatefulSet, to distinguish a scale-down from a restart. The startup
+# probe creates one ConfigMap.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -43,6 +44,7 @@ metadata:
   name: {{ $name }}
 rules:
   - { apiGroups: [apps], resources: [statefulsets], resourceNames: [{{ $name }}], verbs: [get] }
+  - { apiGroups: [''], resources: [configmaps], resourceNames: [{{ $name }}-begun], verbs: [create, patch] }
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -98,11 +100,17 @@ spec:
           image: {{ include "zkl.image" . }}
           envFrom:
             - configMapRef: { name: {{ $name }}-defaults }
-            # This ConfigMap is created after the first start, and overrides the first. It
-            # prevents any bootstrap.
-            - configMapRef: { name: {{ $name }}-begun, optional: true }
           env:
             {{- include "zkl.env" . | nindent 12 }}
+            # Overrides the default once the cluster has served. The pods can write this ConfigMap,
+            # so it must not set other variables.
+            - name: ZKL_INITIAL_CLUSTER_STATE
+              valueFrom:
+                configMapKeyRef: { name: {{ $name }}-begun, key: ZKL_INITIAL_CLUSTER_STATE, optional: true }
+            {{- if include "zkl.hasOneMember" . }}
+            # Lets the first pod accept other members without a restart.
+            - { name: ZKL_RESTARTS_AS_EXISTING, value: '1' }
+            {{- end }}
           lifecycle:
             # In a scale-down, this keeps the server running until it is removed from the cluster.
             preStop:
@@ -112,6 +120,14 @@ spec:
           ports:
             - { name: zkl, containerPort: 7001 }
             - { name: admin, containerPort: 7070 }
+          # Creates the ConfigMap above once the server is ready, so no pod is ready without it.
+          startupProbe:
+            exec:
+              command: [sh, -c, 'test "$ZKL_INITIAL_CLUSTER_STATE" = existing || exec zkl kubernetes startup-probe']
+            periodSeconds: 2
+            timeoutSeconds: 15
+            # A restart would not help a pod that waits for the others.
+            failureThreshold: 1000000
           readinessProbe:
             httpGet: { path: /readyz, port: admin }
             periodSeconds: 2
@@ -157,6 +173,6 @@ metadata:
   name: {{ $name }}-defaults
   labels: { app.kubernetes.io/name: {{ $name }} }
 data:
-  # `unanimous` starts a new cluster when all initial members are running and empty. Afterwards this
-  # must be `existing`, so that servers that have lost all their volumes wait for a restore.
-  ZKL_INITIAL_CLUSTER_STATE: {{ ternary "unanimous" "existing" .Values.bootstrap }}
+  # `unanimous` starts a new cluster when all initial members are running and empty. With `existing`,
+  # they wait for a restore.
+  ZKL_INITIAL_CLUSTER_STATE: {{ if include "zkl.mayBootstrap" . }}unanimous{{ else }}existing{{ end }}

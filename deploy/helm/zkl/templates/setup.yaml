@@ -1,6 +1,6 @@
 {{- define "zkl.setupRules" -}}
 - { apiGroups: [''], resources: [secrets], verbs: [create] }
-- { apiGroups: [''], resources: [configmaps], resourceNames: [{{ . }}], verbs: [get] }
+- { apiGroups: [''], resources: [configmaps], resourceNames: [{{ . }}-policy, {{ . }}-begun], verbs: [get] }
 {{- end }}
 
 {{- if not .Values.existingSecret }}
@@ -9,11 +9,11 @@
 {{- $events := "pre-install,pre-upgrade,pre-rollback" }}
 {{- $hook := dict "helm.sh/hook" $events "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded,hook-failed" }}
 {{- $flags := list "--policy" $policy }}
-{{- if .Values.bootstrap }}
+{{- if include "zkl.mayBootstrap" . }}
 {{- $flags = append $flags "--create" }}
 {{- end }}
 # RBAC cannot limit `create` to a name, so this account exists only while its Job runs.
-{{ include "zkl.secretsAccess" (dict "root" . "name" $name "annotations" $hook "rules" (include "zkl.setupRules" $policy)) }}
+{{ include "zkl.secretsAccess" (dict "root" . "name" $name "annotations" $hook "rules" (include "zkl.setupRules" (include "zkl.name" .))) }}
 ---
 # The Job reads this through the API, so a late pod of an earlier Job cannot write an older policy.
 apiVersion: v1
@@ -33,7 +33,7 @@ metadata:
     helm.sh/hook: {{ $events }}
     helm.sh/hook-weight: '1'
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
-    {{- if or .Values.policy (not .Values.bootstrap) }}
+    {{- if or .Values.policy (not (include "zkl.mayBootstrap" .)) }}
     # The Job may refuse the policy, or miss its Secrets. Helm then prints the reason.
     helm.sh/hook-output-log-policy: hook-failed
     {{- end }}

@@ -1,3 +1,4 @@
+import { endBootstrap } from '../../kubernetes/end-bootstrap.js';
 import { apiOfPod, readOrdinals, type Ordinals } from '../../kubernetes/kubernetes-api.js';
 import { formatPodAddress, parsePodAddress, type PodAddress } from '../../kubernetes/pod-address.js';
 import { AFTER_FAILURE, removeSurplusPods } from '../../kubernetes/scale-down.js';
@@ -10,8 +11,18 @@ const WAIT_MS = 60_000;
 /** How many of the remaining pods are tried first. They report the other members. */
 const FIRST_PODS = 3;
 
-/** The preStop hook of the servers' pods. */
-export const kubernetesCommand: CommandSpec = defineCommand({
+const startupProbeCommand = defineCommand({
+  name: 'kubernetes startup-probe',
+  summary: "as a pod's startup probe: prevent another bootstrap once its server is ready",
+  teaches:
+    'It fails until /readyz succeeds on the port in ZKL_ADMIN_ADDRESS. It then creates the ' +
+    'ConfigMap NAME-begun, where NAME is the StatefulSet in ZKL_ADVERTISE. Pods that start ' +
+    'afterwards without data wait for a restore, instead of starting an empty cluster.',
+  examples: ['kubernetes startup-probe'],
+  run: startupProbe,
+});
+
+const preStopCommand = defineCommand({
   name: 'kubernetes pre-stop',
   summary: "as a pod's preStop hook: remove the servers that a scale-down deletes",
   teaches:
@@ -32,13 +43,27 @@ export const kubernetesCommand: CommandSpec = defineCommand({
   run: (context, _, { wait }) => preStop(context, wait ?? WAIT_MS),
 });
 
+/** What the kubelet runs in the servers' pods. */
+export const kubernetesPodCommands: readonly CommandSpec[] = [startupProbeCommand, preStopCommand];
+
+function ownPod(): PodAddress {
+  const pod = parsePodAddress(process.env.ZKL_ADVERTISE ?? '');
+  if (pod !== undefined) return pod;
+  const hint = 'Set it to the name and port of this pod, such as zkl-0.zkl.coordination.svc:7001.';
+  throw new UsageError("ZKL_ADVERTISE is not the address of a StatefulSet's pod", hint);
+}
+
+async function startupProbe({ output, signal }: Context): Promise<void> {
+  const api = await apiOfPod(process.env);
+  const port = /:(\d+)$/.exec(process.env.ZKL_ADMIN_ADDRESS?.trim() ?? '')?.[1];
+  if (port === undefined) throw new UsageError('ZKL_ADMIN_ADDRESS has no port', 'Set it to *:7070.');
+  const configMap = await endBootstrap(api, { statefulSet: ownPod().statefulSet, adminPort: Number(port), signal });
+  output.answer({ command: 'kubernetes startup-probe', configMap }, () => `the ConfigMap ${configMap} exists`);
+}
+
 async function preStop({ connection, output, signal }: Context, waitMs: number): Promise<void> {
   const api = await apiOfPod(process.env);
-  const pod = parsePodAddress(process.env.ZKL_ADVERTISE ?? '');
-  if (pod === undefined) {
-    const hint = 'Set it to the name and port of this pod, such as zkl-0.zkl.coordination.svc:7001.';
-    throw new UsageError("ZKL_ADVERTISE is not the address of a StatefulSet's pod", hint);
-  }
+  const pod = ownPod();
   let toPods: Connection | undefined;
   try {
     const { leaves, removed } = await removeSurplusPods({

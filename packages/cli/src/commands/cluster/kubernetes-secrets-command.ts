@@ -15,7 +15,10 @@ export const kubernetesSecretsCommand: CommandSpec = defineCommand({
     'NAME-authority. Keys pass through TMPDIR, which should be in memory.',
   options: [
     { flags: '--policy <configmap>', summary: "write the policy in this ConfigMap's policy.json, plus ops and backup" },
-    { flags: '--create', summary: 'with --policy: create a CA and tokens if both Secrets are missing' },
+    {
+      flags: '--create',
+      summary: 'with --policy: create a CA and tokens if both Secrets and the ConfigMap NAME-begun are missing',
+    },
     { flags: '--signing-keys', summary: "copy the issuer and the public keys of service accounts' tokens" },
     { flags: '--cluster-domain <domain>', summary: 'DNS domain of the Kubernetes cluster (default: cluster.local)' },
   ],

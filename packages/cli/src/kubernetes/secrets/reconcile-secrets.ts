@@ -6,6 +6,7 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { CommandError, EXIT_FAILED, EXIT_UNKNOWN, NO_EFFECT, UsageError } from '../../output/explain-error.js';
+import { begunConfigMapOf } from '../end-bootstrap.js';
 import type { KubernetesApi } from '../kubernetes-api.js';
 import { completePolicy } from './complete-policy.js';
 import { CREDENTIAL_KEYS, newAuthority, renewIfDue } from './issue-credentials.js';
@@ -21,7 +22,7 @@ export interface SecretsOptions {
   readonly name: string;
   /** The name of the policy's ConfigMap. Without it, the policy stays and no Secret is created. */
   readonly policy?: string | undefined;
-  /** Allows new credentials if both Secrets are missing. */
+  /** Allows new credentials if both Secrets are missing, and the cluster has never served. */
   readonly create?: boolean | undefined;
   readonly signingKeys?: boolean | undefined;
   /** Default: cluster.local. */
@@ -73,10 +74,12 @@ async function apply(api: SecretsApi, options: SecretsOptions, hosts: string[], 
   const annotations = { 'zkl/policy-version': `${source.metadata.uid}/${source.metadata.resourceVersion}` };
 
   const isNew = servers === undefined && stored === undefined;
-  if (isNew && options.create !== true) {
+  const begun = begunConfigMapOf(name);
+  // The clients of a cluster that has served would not trust a new CA.
+  if (isNew && (options.create !== true || (await api.read('configmaps', begun)) !== undefined)) {
     throw failure(
       `the Secrets ${name} and ${name}-authority do not exist`,
-      `Restore ${name}-authority from your copy. Without one, --create makes a new CA and tokens, which every client then needs. With Helm, install once with bootstrap=true,replicas=0.`,
+      `Restore ${name}-authority from your copy. Without one, delete the ConfigMap ${begun}, and use --create for a new CA and tokens, which every client then needs. With Helm, install once with bootstrap=true,replicas=0.`,
     );
   }
   const authority = isNew ? await newAuthority() : stored;
