@@ -221,6 +221,27 @@ test('`apply` splits its transaction if the servers have a lower size limit', as
   expect((await small.client.count('/large')).count).toBe(3);
 });
 
+test('`mv`, `apply --prune` and `undo` remove a quota only for an administrator', async () => {
+  await using own = new Cleanup();
+  const { server, ops } = await startGuarded(own);
+  const run = async (name: string, words: string[]) =>
+    runInProcess(`127.0.0.1:${server.address.port}`, words, { tokenFile: await fileWith(own, tokenOf(name)) });
+  const directory = await site.files({ a: '1' });
+  for (const wordsAt of [
+    () => ['mv', '/top/app/q', '/top/app/moved', '--drop-quotas'],
+    () => ['apply', directory, '/top/app', '--prune'],
+    (zxid: bigint) => ['undo', '/top/app', '--at', `0x${zxid.toString(16)}`],
+  ]) {
+    const words = wordsAt((await ops.set({ path: '/top/apple' })).header!.zxid);
+    await ops.create({ path: '/top/app/q' });
+    await ops.setQuota({ path: '/top/app/q', quota: { countHard: 5n } });
+    const refused = { code: 1, stderr: expect.stringContaining('quota needs admin') as unknown };
+    expect(await run('app', words), words[0]).toMatchObject(refused);
+    expect(await run('ops', words), words[0]).toMatchObject({ code: 0 });
+    expect((await ops.exists({ path: '/top/app/q' })).stat).toBeUndefined();
+  }
+});
+
 test('a grant for the subtree is enough for `apply`, `export`, `import`, `cp` and `mv`', async () => {
   await using own = new Cleanup();
   const { server } = await startGuarded(own);

@@ -263,14 +263,14 @@ describe('a session stream', () => {
     for (const url of Object.keys(cluster.members).map((id) => cluster.url(Number(id)))) {
       const stream = await streamTo(cleanup, url);
       const writer = new ByteWriter();
-      for (const kind of [28, 30, 31]) appendEncodedWrite(Uint8Array.of(kind, 1, 2, 3), writer);
+      for (const kind of [28, 31]) appendEncodedWrite(Uint8Array.of(kind, 1, 2, 3), writer);
       stream.send({ operations: writer.content() });
       stream.write({ command: { kind: 'create', path: '/n-', data: null, mode: 'persistentSequential' } });
-      const replies = await stream.nextReplies(4);
+      const replies = await stream.nextReplies(3);
       // `refused` shows that the write never reached the log. Otherwise the state machine would
       // have returned an error.
       const refused = { kind: 'refused', code: 'UNIMPLEMENTED', outcome: 'rejected' };
-      expect(replies).toMatchObject([refused, refused, refused, { kind: 'created' }]);
+      expect(replies).toMatchObject([refused, refused, { kind: 'created' }]);
     }
   });
 

@@ -4,7 +4,6 @@ import { firstSeed } from '@zkl/dev-tools/seeds';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
-  encodeCommand,
   LEVEL_OF_MEMBERS,
   LEVEL_OF_ZOOKEEPER,
   OPEN_ACL,
@@ -19,11 +18,12 @@ import {
   type TransactionOperation,
   type WriteId,
 } from '@zkl/wire';
+import { LEVEL_OF_KEPT_QUOTAS } from '@zkl/wire/internal';
 import { endOfWrite, type CommittedBlock } from './committed-block.js';
 import { ChangeHistory } from './history/change-history.js';
 import { ChangeView } from './history/change-view.js';
 import { DEFAULT_LIMITS, type StateLimits } from './limits.js';
-import { blockOf, bytesOf, clockAt, Feeder, type Write } from './testing/blocks.js';
+import { blockOf, encodeWrite, bytesOf, clockAt, Feeder, type Write } from './testing/blocks.js';
 import { dump, stream } from './testing/dump.js';
 import { makeRandom } from './testing/random.js';
 import { keyOf, Model, type ModelChange } from './testing/model.js';
@@ -323,9 +323,10 @@ const prelude = (level: number, { valueBytesMax, sessionsMax }: StateLimits): Pl
       data: new Uint8Array(3),
       mode: path === '/b' ? ('container' as const) : ('persistent' as const),
     })),
+    ...(level < LEVEL_OF_KEPT_QUOTAS ? [] : [{ kind: 'setQuota' as const, path: '/a/a', quota: {} }]),
   ].map((command) => ({ plan: { kind: 'command', command }, writeId: undefined, ordered: false, session: undefined }));
 
-const levelArbitrary = fc.constantFrom(0, LEVEL_OF_ZOOKEEPER, LEVEL_OF_ZOOKEEPER);
+const levelArbitrary = fc.constantFrom(0, LEVEL_OF_ZOOKEEPER, LEVEL_OF_ZOOKEEPER, LEVEL_OF_KEPT_QUOTAS);
 
 /** A generated write whose session is chosen when it is applied, usually from the open ones. */
 interface PlannedWrite {
@@ -333,6 +334,7 @@ interface PlannedWrite {
   readonly writeId: WriteId | undefined;
   readonly ordered: boolean;
   readonly session: number | undefined;
+  readonly keepsQuotas?: boolean;
 }
 
 const writeArbitrary: fc.Arbitrary<PlannedWrite> = fc.record({
@@ -340,14 +342,16 @@ const writeArbitrary: fc.Arbitrary<PlannedWrite> = fc.record({
   writeId: fc.oneof({ weight: 3, arbitrary: fc.constant(undefined) }, { weight: 1, arbitrary: writeIdArbitrary }),
   ordered: fc.constantFrom(true, false, false),
   session: fc.option(fc.nat(20), { nil: undefined, freq: 4 }),
+  keepsQuotas: fc.constantFrom(true, true, false),
 });
 
 /** Turns generated plans into concrete writes, and tracks the sessions that were opened. */
 class Planner {
   readonly sessions: SessionId[] = [];
 
-  write({ plan, writeId, ordered, session }: PlannedWrite, machine: ZnodeStateMachine): Write {
-    const tags = { writeId, ordered: ordered && writeId !== undefined };
+  write({ plan, writeId, ordered, session, keepsQuotas }: PlannedWrite, machine: ZnodeStateMachine): Write {
+    const isMarked = keepsQuotas === true && machine.rules.level >= LEVEL_OF_KEPT_QUOTAS;
+    const tags = { writeId, ordered: ordered && writeId !== undefined, keepsQuotas: isMarked };
     const owner = session === undefined ? undefined : this.#session(session, machine);
     const command = this.#command(plan, machine);
     // A close must name a session, so use a non-existent one if none was opened.
@@ -372,6 +376,11 @@ class Planner {
   }
 
   #command(plan: Plan, machine: ZnodeStateMachine): Command {
+    if (plan.kind === 'command' && plan.command.kind === 'transaction' && machine.rules.level >= LEVEL_OF_KEPT_QUOTAS) {
+      // The model has no implicit containers.
+      const isPlain = ({ kind, path }: TransactionOperation): boolean => kind !== 'exists' || path !== '/';
+      return { ...plan.command, then: plan.command.then.filter(isPlain), else: plan.command.else.filter(isPlain) };
+    }
     if (plan.kind === 'command') {
       const isTooNew = 'requiredDepth' in plan.command && machine.rules.level < LEVEL_OF_MEMBERS;
       return isTooNew ? { kind: 'reap', nodes: [] } : plan.command;
@@ -408,6 +417,10 @@ const limits = {
   sessionsMax: 3,
   quotasMax: 3,
 };
+
+/** The model has no reserves, so at a level that has them, a run must not reach their limits. */
+const limitsAt = (level: number): StateLimits =>
+  level < LEVEL_OF_KEPT_QUOTAS ? limits : { ...limits, clientsMax: 100, replyBytesMax: 1 << 20 };
 
 const blocks = fc.array(
   fc.record({
@@ -541,6 +554,7 @@ describe('the state machine compared with a reference model', () => {
   it('gives the same results, the same changes and the same state, for any sequence of blocks, however they are split', async () => {
     await fc.assert(
       fc.asyncProperty(levelArbitrary, blocks, async (level, sequence) => {
+        const limits = limitsAt(level);
         const history = new ChangeHistory({ changesMax: 5_000, bytesMax: 1 << 20 });
         const machine = new ZnodeStateMachine({ limits, history, slabBytes: TINY_SLAB_BYTES });
         const twin = new ZnodeStateMachine({ limits, hashSeed: 0xdead_beef, lookaheadZnodesMin: 1 });
@@ -556,12 +570,10 @@ describe('the state machine compared with a reference model', () => {
         const begun = { writes: prelude(level, limits), newEpoch: false, stepMs: 1, leader: 1, cuts: 0 };
         for (const { writes: planned, newEpoch, stepMs, leader, cuts } of [begun, ...sequence]) {
           if (newEpoch) [epoch, counter] = [epoch + 1, 0];
-          timeMs += stepMs;
+          // The model's time never goes back.
+          timeMs += level < LEVEL_OF_KEPT_QUOTAS ? stepMs : Math.abs(stepMs);
           const writes = planned.map((one) => planner.write(one, machine));
-          const block = blockOf(
-            writes.map(({ command, ...tags }) => encodeCommand(command, tags)),
-            { epoch, firstCounter: counter + 1, timeMs, leader },
-          );
+          const block = blockOf(writes.map(encodeWrite), { epoch, firstCounter: counter + 1, timeMs, leader });
           const results = machine.apply(block);
           expect(results).toEqual(model.apply(writes, epoch, counter + 1, timeMs, leader));
           expect(twin.apply(block)).toEqual(results);

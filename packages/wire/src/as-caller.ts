@@ -1,4 +1,4 @@
-import { KIND_AS, KIND_MASK } from './command-layout.js';
+import { KIND_AS, KIND_KEEPS_QUOTAS, KIND_MASK } from './command-layout.js';
 
 /**
  * Prefixes an encoded command, which must have a write id, with the name of its authenticated
@@ -20,11 +20,8 @@ export function asCaller(
   return named;
 }
 
-/**
- * Returns the tag byte of an encoded command, skipping any caller prefix. Returns 0 if there is no
- * tag.
- */
+/** Returns the tag byte of an encoded command, after any prefixes, or 0 if there is no tag. */
 export function tagOf(command: Uint8Array): number {
-  const first = command[0] ?? 0;
-  return (first & KIND_MASK) === KIND_AS ? (command[2 + (command[1] ?? 0)] ?? 0) : first;
+  const at = ((command[0] ?? 0) & KIND_MASK) === KIND_AS ? 2 + (command[1] ?? 0) : 0;
+  return command[command[at] === KIND_KEEPS_QUOTAS ? at + 1 : at] ?? 0;
 }

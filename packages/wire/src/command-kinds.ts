@@ -3,8 +3,8 @@ import type { CommandReader } from './command-reader.js';
 import type { Command, TransactionOperation } from './commands.js';
 import * as r from './rule-commands.js';
 
-/** The commands, the steps of a transaction, and the two prefixes of a command. */
-export type KindName = Command['kind'] | TransactionOperation['kind'] | 'as' | 'guarded';
+/** The commands, the steps of a transaction, and the prefixes of a command. */
+export type KindName = Command['kind'] | TransactionOperation['kind'] | 'as' | 'guarded' | 'keepsQuotas';
 
 /** A row of `COMMAND_KINDS`. */
 export interface CommandKind {
@@ -47,6 +47,7 @@ export const COMMAND_KINDS: Readonly<Record<KindName, CommandKind>> = {
   as: { number: k.KIND_AS, level: 2, sender: 'server' },
   sessionAttach: { number: k.KIND_SESSION_ATTACH, level: 4, sender: 'server' },
   sessionsCheckpoint: { number: k.KIND_SESSIONS_CHECKPOINT, level: 5, sender: 'server' },
+  keepsQuotas: { number: k.KIND_KEEPS_QUOTAS, level: 8, sender: 'server' },
 };
 
 /** `COMMAND_KINDS`, indexed by number. */
@@ -56,8 +57,8 @@ export const KINDS_BY_NUMBER: readonly (CommandKind | undefined)[] = Array.from(
 );
 
 /** The feature level below which the state machine treats a well-formed command as malformed. */
-export function levelToApply({ kind, isGuarded, callerLength, advancesSequence }: CommandReader): number {
+export function levelToApply({ kind, isGuarded, callerLength, advancesSequence, keepsQuotas }: CommandReader): number {
   const { level, isAppliedBelowLevel } = advancesSequence ? COMMAND_KINDS.advanceSequence : KINDS_BY_NUMBER[kind]!;
   const prefixLevel = isGuarded ? COMMAND_KINDS.guarded.level : callerLength >= 0 ? COMMAND_KINDS.as.level : 0;
-  return Math.max(isAppliedBelowLevel ? 0 : level, prefixLevel);
+  return Math.max(isAppliedBelowLevel ? 0 : level, prefixLevel, keepsQuotas ? COMMAND_KINDS.keepsQuotas.level : 0);
 }

@@ -3,6 +3,7 @@
  *
  * ```
  * as        optional prefix: 1 byte 27, 1 byte length, the caller's name; a write id must follow
+ * mark      optional prefix `keepsQuotas`: 1 byte 30; see keeps-quotas.ts
  * tag       1 byte: the kind in the low five bits; 0x20 ordered (only with a write id), 0x40 a
  *           session follows, 0x80 a write id follows
  * write id  varint length and bytes of the client id, varint request id, varint answeredThrough
@@ -40,7 +41,7 @@
  * acl       see acl-codec.ts, also for auth IDs
  * ```
  *
- * Kinds 23 to 26 have neither a write id nor a session. Kinds 28, 30 and 31 are unused.
+ * Kinds 23 to 26 have neither a write id nor a session. Kinds 28 and 31 are unused.
  * An unknown kind results in MARSHALLING_ERROR and changes nothing. `levels.ts` lists the feature
  * level that each kind needs. In the layout, `history` is the cluster UUID.
  */
@@ -72,6 +73,7 @@ export const KIND_SESSIONS_EXPIRE = 22;
 export const KIND_AS = 27;
 /** Valid only inside a transaction. */
 export const KIND_ADVANCE_SEQUENCE = 29;
+export const KIND_KEEPS_QUOTAS = 30;
 
 export const KIND_MASK = 0x1f;
 export const IS_ORDERED = 0x20;

@@ -30,6 +30,8 @@ export class CommandReader {
   /** The offset of the caller's name in the `as` prefix. Without that prefix, the length is -1. */
   callerStart = 0;
   callerLength = -1;
+  /** Whether the command has the prefix of `keeps-quotas.ts`. */
+  keepsQuotas = false;
   clientStart = 0;
   clientEnd = 0;
   /** The length of the client id in code points. */
@@ -101,7 +103,9 @@ export class CommandReader {
     const isNamed = first < end && bytes[first] === k.KIND_AS;
     this.callerStart = first + 2;
     this.callerLength = isNamed ? (bytes[first + 1] ?? 0) : -1;
-    const start = isNamed ? this.callerStart + this.callerLength : first;
+    let start = isNamed ? this.callerStart + this.callerLength : first;
+    this.keepsQuotas = start < end && bytes[start] === k.KIND_KEEPS_QUOTAS;
+    if (this.keepsQuotas) start += 1;
     if (start >= end || this.callerLength > CALLER_BYTES_MAX) return false;
     const tag = bytes[start]!;
     this.#begin(bytes, start + 1, end, tag & k.KIND_MASK);

@@ -54,5 +54,5 @@ it('knows the level of every command that this release writes', () => {
 });
 
 it('knows no level of kinds that a later release may bring', () => {
-  for (const kind of [28, 30, 31]) expect(levelOfKind(kind)).toBeUndefined();
+  for (const kind of [28, 31]) expect(levelOfKind(kind)).toBeUndefined();
 });

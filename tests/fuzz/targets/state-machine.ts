@@ -8,6 +8,7 @@ import {
   type Command,
   type Result,
 } from '@zkl/wire';
+import { LEVEL_OF_KEPT_QUOTAS, withQuotaMark } from '@zkl/wire/internal';
 import fc from 'fast-check';
 import { isDeepStrictEqual } from 'node:util';
 import { endOfWrite } from '../../../packages/state-machine/src/committed-block.js';
@@ -68,12 +69,21 @@ const rules = fc
     return encodeCommand(one.kind === 'setLimits' ? { kind: 'setLimits', ...limits } : one);
   });
 
-const RAISE_LEVEL = encodeCommand({
-  kind: 'raiseLevel',
-  level: LEVEL_OF_ZOOKEEPER,
-  limits: { valueBytesMax: 400, sessionsMax: 100 },
-  history: { id: new Uint8Array(16) },
-});
+const raiseTo = (level: number): Uint8Array =>
+  encodeCommand({
+    kind: 'raiseLevel',
+    level,
+    limits: { valueBytesMax: 400, sessionsMax: 100 },
+    history: { id: new Uint8Array(16) },
+  });
+
+/** Gives the marked writes a quota to keep. */
+const WITH_QUOTA = [
+  raiseTo(LEVEL_OF_KEPT_QUOTAS),
+  encodeCommand({ kind: 'put', path: '/a/b', data: null }),
+  encodeCommand({ kind: 'setQuota', path: '/a/b', quota: { countHard: 5 } }),
+];
+const marked = fc.oneof(named, ofZooKeeper).map((one) => withQuotaMark(one));
 
 const writes = fc
   .oneof(
@@ -81,7 +91,10 @@ const writes = fc
       minLength: 1,
       maxLength: 8,
     }),
-    fc.array(fc.oneof(named, ofZooKeeper), { minLength: 1, maxLength: 8 }).map((list) => [RAISE_LEVEL, ...list]),
+    fc
+      .array(fc.oneof(named, ofZooKeeper), { minLength: 1, maxLength: 8 })
+      .map((list) => [raiseTo(LEVEL_OF_ZOOKEEPER), ...list]),
+    fc.array(marked, { minLength: 1, maxLength: 8 }).map((list) => [...WITH_QUOTA, ...list]),
   )
   .map((list) => {
     const open = encodeCommand({ kind: 'sessionOpen', timeoutMs: 1_000, secretHash: new Uint8Array(32) });

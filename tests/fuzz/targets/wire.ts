@@ -43,6 +43,7 @@ import {
   type SingleQuery,
   type StreamOperation,
 } from '@zkl/wire';
+import { withQuotaMark } from '@zkl/wire/internal';
 import fc from 'fast-check';
 import { isIP } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
@@ -84,6 +85,7 @@ const commands: FuzzTarget = {
   valid: fc.oneof(
     encodedCommand,
     encodedCommand.map((one) => asCaller(Buffer.from('caller'), one)),
+    encodedCommand.map((one) => withQuotaMark(one)),
   ),
   run: (input) => {
     const decoded = decodeCommand(input);

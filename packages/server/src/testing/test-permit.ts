@@ -5,6 +5,7 @@ import type { Trust } from '../security/auth/identify.js';
 import { Permit } from '../security/auth/permit.js';
 import { Policy } from '../security/auth/policy.js';
 import { Refusals } from '../security/auth/refusals.js';
+import type { PathRight } from '../security/auth/rights.js';
 import { readToken } from '../security/auth/tokens.js';
 
 /** An anonymous client under an enforced policy that a unit test can change. */
@@ -16,27 +17,34 @@ export interface TestPermit {
   readonly isObserved: () => boolean;
 }
 
-/** Creates a client that may read and write the subtree at `path`, and has no cluster grants. */
-export function permitFor(path: string): TestPermit {
+/** Creates a client that has this right in the subtree at `path`, and has no cluster grants. */
+export function permitFor(path: string, right: PathRight = 'admin'): TestPermit {
   const audit = new AuditLog('off', silentLogger);
   const refusals = new Refusals(audit, silentLogger);
-  const issuer = { trust: trustOf(path), audit, refusals, held: new Set<Permit>(), hasPolicy: true, check: readToken };
+  const issuer = {
+    trust: trustOf(path, right),
+    audit,
+    refusals,
+    held: new Set<Permit>(),
+    hasPolicy: true,
+    check: readToken,
+  };
   const permit = new Permit(issuer, { address: '127.0.0.1', encrypted: false, certificate: undefined });
   const grantOnly = (other: string): void => {
-    issuer.trust = trustOf(other);
+    issuer.trust = trustOf(other, right);
     permit.refresh();
   };
   return { permit, grantOnly, isObserved: () => issuer.held.size > 0 };
 }
 
-function trustOf(path: string): Trust {
+function trustOf(path: string, right: PathRight): Trust {
   const policy = new Policy({
     digest: '',
     enforce: true,
     callers: new Set(),
     owners: { certificate: new Map(), token: new Map(), subject: new Map() },
     groups: new Map(),
-    grants: [{ to: ANYONE, path, allow: ['admin'], line: 0 }],
+    grants: [{ to: ANYONE, path, allow: [right], line: 0 }],
     cluster: [],
   });
   return { policy, signed: undefined };

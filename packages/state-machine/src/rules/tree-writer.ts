@@ -52,6 +52,8 @@ type TreeResult = Extract<OperationResult, Result>;
 export class TreeWriter {
   /** Checks ACLs while a ZooKeeper client's write is applied. ACLs do not apply to other writes. */
   guard: AclGuard | undefined;
+  /** Whether the write that is being applied may delete no znode that has a quota. */
+  keepsQuotas = false;
   readonly #store: ColumnStore;
   readonly #rules: Rules;
   readonly #limits: StateLimits;
@@ -282,6 +284,7 @@ export class TreeWriter {
     const node = this.#findForRemoval(reader, moment);
     if (typeof node !== 'number') return node;
     if (this.#store.childCount(node) !== 0) return this.refuse('NOT_EMPTY', reader, moment);
+    if (this.#isProtected(node)) return this.refuse('NO_AUTH', reader, moment);
     this.#recorder?.beforeRemove(node, this.#at(reader.bytes, reader.pathStart, reader.pathEnd), moment);
     this.#store.remove(node, moment);
     return { kind: 'deleted', zxid: zxidOf(moment) };
@@ -293,11 +296,18 @@ export class TreeWriter {
   deleteRecursive(reader: CommandReader, moment: Moment, bytesMax: number): TreeResult {
     const top = this.#findForRemoval(reader, moment);
     if (typeof top !== 'number') return top;
+    // TOO_MANY_NODES would advise deleting the subtree in parts, which could not be finished.
+    if (this.#isProtected(top)) return this.refuse('NO_AUTH', reader, moment);
     const nodes = this.#store.subtree(top, this.#limits.recursiveNodesMax);
     const isTooMuch = nodes === undefined || (bytesMax !== Infinity && this.#dataBytes(nodes) > bytesMax);
     if (isTooMuch) return this.refuse('TOO_MANY_NODES', reader, moment);
+    if (nodes.some((node) => this.#isProtected(node))) return this.refuse('NO_AUTH', reader, moment);
     for (let i = nodes.length - 1; i >= 0; i--) this.removeNode(nodes[i]!, moment);
     return { kind: 'deletedRecursive', zxid: zxidOf(moment), count: nodes.length };
+  }
+
+  #isProtected(node: number): boolean {
+    return this.keepsQuotas && this.#store.quotas.get(node) !== undefined;
   }
 
   #dataBytes(nodes: readonly number[]): number {

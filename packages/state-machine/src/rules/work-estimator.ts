@@ -84,6 +84,7 @@ export class WorkEstimator {
       // The reader skips these prefixes, and reports the command inside.
       case 'as':
       case 'guarded':
+      case 'keepsQuotas':
         return 1;
       default:
         return kind satisfies never;

@@ -16,6 +16,8 @@ import {
   KIND_SET_ACL,
   KIND_SET_QUOTA,
   KIND_TRANSACTION,
+  MODE_CONTAINER,
+  MODE_PERSISTENT,
   type CommandReader,
   type ErrorCode,
   type ErrorResult,
@@ -94,6 +96,7 @@ export class WriteApplier {
         return this.refuse('SESSION_MOVED', reader, moment);
     }
     this.#tree.guard = reader.isGuarded ? new AclGuard(this.#store.acls, reader) : undefined;
+    this.#tree.keepsQuotas = reader.keepsQuotas;
     switch (reader.kind) {
       case KIND_CREATE:
       case KIND_CREATE_WITH_PARENTS:
@@ -180,11 +183,15 @@ export class WriteApplier {
     if (node === NO_SLOT) return this.refuse('NO_NODE', reader, moment);
     if (reader.quotaBits < 0) this.#store.setQuota(node, undefined);
     else {
+      const mode = this.#store.extras.mode(node);
+      if (reader.keepsQuotas && mode !== MODE_PERSISTENT && mode !== MODE_CONTAINER)
+        return this.refuse('BAD_ARGUMENTS', reader, moment);
       const isNew = quotas.get(node) === undefined;
       const used = isNew ? measureSubtree(this.#store.table, node, COUNT_NODES_MAX) : { count: 0, bytes: 0 };
       const isTooMuch = used === undefined || (isNew && quotas.count >= this.#limits.quotasMax);
       if (isTooMuch) return this.refuse('TOO_MANY_NODES', reader, moment);
       this.#store.setQuota(node, quotaOf(reader));
+      if (reader.keepsQuotas) this.#store.makePersistent(node);
       if (isNew) quotas.fill(node, used.count, used.bytes);
     }
     return { kind: 'quotaSet', zxid: zxidOf(moment) };

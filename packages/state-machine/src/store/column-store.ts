@@ -1,4 +1,14 @@
-import { MODE_EPHEMERAL, type Quota, ZXID_ZERO, type Name, nameHash, readUtf8, type Stat, type Zxid } from '@zkl/wire';
+import {
+  MODE_CONTAINER,
+  MODE_EPHEMERAL,
+  type Quota,
+  ZXID_ZERO,
+  type Name,
+  nameHash,
+  readUtf8,
+  type Stat,
+  type Zxid,
+} from '@zkl/wire';
 import { AclTable, type StoredAcl } from './acl-table.js';
 import { ChildOrder } from './child-order.js';
 import { CopyPool } from './copy-pool.js';
@@ -136,6 +146,13 @@ export class ColumnStore implements ZnodeStore {
     if (!this.extras.isImplicit(node)) return;
     this.#beforeChange?.(node, true);
     this.#undo?.onKeep(node);
+    this.extras.clearMode(node);
+  }
+
+  /** Makes any container persistent. A transaction cannot undo this. */
+  makePersistent(node: number): void {
+    if (this.extras.mode(node) !== MODE_CONTAINER) return;
+    this.#beforeChange?.(node, true);
     this.extras.clearMode(node);
   }
 

@@ -10,6 +10,7 @@ import {
   type WriteGuard,
   type WriteId,
 } from '@zkl/wire';
+import { withQuotaMark } from '@zkl/wire/internal';
 import type { CommittedBlock } from '../committed-block.js';
 import type { TtlClock } from '../reads.js';
 import { ZnodeStateMachine, type ZnodeStateMachineOptions } from '../znode-state-machine.js';
@@ -21,6 +22,12 @@ export interface Write {
   readonly session?: SessionId | undefined;
   readonly ordered?: boolean | undefined;
   readonly guard?: WriteGuard | undefined;
+  readonly keepsQuotas?: boolean | undefined;
+}
+
+export function encodeWrite({ command, keepsQuotas, ...tags }: Write): Uint8Array {
+  const bytes = encodeCommand(command, tags);
+  return keepsQuotas === true ? withQuotaMark(bytes) : bytes;
 }
 
 /** Builds a block's payload from encoded writes. */
@@ -78,7 +85,7 @@ export class Feeder {
   }
 
   applyAll(writes: readonly Write[]): readonly Result[] {
-    return this.applyBytes(writes.map(({ command, ...tags }) => encodeCommand(command, tags)));
+    return this.applyBytes(writes.map(encodeWrite));
   }
 
   apply(command: Command, writeId?: WriteId): Result {

@@ -32,7 +32,7 @@ interface ModelNode {
   stat: Stat;
   creates: number;
   readonly children: Set<string>;
-  readonly kind: 'plain' | 'ephemeral' | 'container' | 'ttl';
+  kind: 'plain' | 'ephemeral' | 'container' | 'ttl';
   readonly ttlMs: number;
   quota: Quota | undefined;
   acl: Acl;
@@ -51,6 +51,7 @@ interface Now {
   readonly leader: number;
   readonly session: SessionId | undefined;
   readonly guard: WriteGuard | undefined;
+  readonly keepsQuotas: boolean;
 }
 
 /** A change to a znode, as the change history should report it. */
@@ -95,7 +96,8 @@ export class Model {
     this.#blockMs = timeMs;
     return writes.map((write, i) => {
       const zxid = { epoch, counter: firstCounter + i };
-      const now = { zxid, timeMs: this.timeMs, leader, session: write.session, guard: write.guard };
+      const { session, guard, keepsQuotas = false } = write;
+      const now = { zxid, timeMs: this.timeMs, leader, session, guard, keepsQuotas };
       this.#expire();
       return write.writeId === undefined ? this.#execute(write.command, now) : this.#once(write, write.writeId, now);
     });
@@ -212,15 +214,18 @@ export class Model {
     }
   }
 
-  #setQuota(command: SetQuotaCommand, { zxid }: Now): Result {
+  #setQuota(command: SetQuotaCommand, { zxid, keepsQuotas }: Now): Result {
     const refuse = (code: ErrorCode): Result => ({ kind: 'error', zxid, code, path: command.path });
     if (!isModelPath(command.path)) return refuse('BAD_ARGUMENTS');
     const node = this.nodes.get(command.path);
     if (node === undefined) return refuse('NO_NODE');
+    const mustLast = keepsQuotas && command.quota !== null;
+    if (mustLast && (node.kind === 'ephemeral' || node.kind === 'ttl')) return refuse('BAD_ARGUMENTS');
     const others = [...this.nodes.values()].filter((one) => one.quota !== undefined).length;
     const isTooMuch = command.quota !== null && node.quota === undefined && others >= this.#limits.quotasMax;
     if (isTooMuch) return refuse('TOO_MANY_NODES');
     node.quota = command.quota ?? undefined;
+    if (mustLast) node.kind = 'plain';
     return { kind: 'quotaSet', zxid };
   }
 
@@ -266,13 +271,16 @@ export class Model {
     const { expectedVersion } = command;
     if (expectedVersion !== -1 && expectedVersion !== node.stat.version) return refuse('BAD_VERSION');
     if (command.kind === 'check') return { kind: 'ok', zxid };
+    const isKept = (one: string): boolean => now.keepsQuotas && this.nodes.get(one)!.quota !== undefined;
+    if (command.kind === 'delete' && node.children.size > 0) return refuse('NOT_EMPTY');
+    if (isKept(path)) return refuse('NO_AUTH');
     if (command.kind === 'delete') {
-      if (node.children.size > 0) return refuse('NOT_EMPTY');
       this.#remove(path, now);
       return { kind: 'deleted', zxid };
     }
     const all = this.#below(path);
     if (all.length + 1 > this.#limits.recursiveNodesMax) return refuse('TOO_MANY_NODES');
+    if (all.some(isKept)) return refuse('NO_AUTH');
     // Delete the deepest znodes first, so that children are removed before their parents.
     for (const one of [...all, path].sort((a, b) => depthOf(b) - depthOf(a))) this.#remove(one, now);
     return { kind: 'deletedRecursive', zxid, count: all.length + 1 };

@@ -111,7 +111,8 @@ export interface ZnodeCalls {
    * to the znode at `path`.
    *
    * @throws {@link ZklError} `NO_NODE`, `BAD_VERSION`, `TOO_MANY_NODES` (more than 100,000 by
-   *   default), and the common errors.
+   *   default), `NO_AUTH` (also without `admin`, if one of the znodes has a quota), and the common
+   *   errors.
    */
   deleteRecursive(path: string, options?: ConditionalWriteOptions): Promise<DeleteRecursiveResult>;
   /**
@@ -129,6 +130,9 @@ export interface ZnodeCalls {
   /**
    * Sets the quota of a subtree; null removes it. Writes that would exceed a hard limit reject with
    * `QUOTA_EXCEEDED`. If a soft limit is exceeded, the servers log a warning.
+   *
+   * Under a policy, a quota makes a container persistent, and an ephemeral or TTL znode is refused
+   * with `BAD_ARGUMENTS`.
    */
   setQuota(path: string, quota: Quota | null, options?: CallOptions): Promise<WriteResult>;
   /** Starts building a {@link Transaction}. Nothing is sent until its `commit` or `run`. */

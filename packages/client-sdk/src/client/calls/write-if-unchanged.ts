@@ -43,7 +43,7 @@ export function writeIfUnchanged<T>(
       const [step] = results;
       if (branch === 'then' && step !== undefined && step.kind !== 'error') return toResult(step as Reply, origin);
       const code: ErrorCode = step?.kind === 'error' ? step.code : 'BAD_VERSION';
-      const text = refusalText(code, path, { told: '', address: `server ${origin.serverId}` });
+      const text = refusalText(code, path, { told: '', command: command.kind, address: `server ${origin.serverId}` });
       const { retryable } = ERROR_CODES[code];
       throw makeError({ ...text, code, outcome: 'rejected', retryable, path, zxid: toBigint(at) });
     });

@@ -70,6 +70,8 @@ export function refusalText(
         variant: 'depth',
       };
   }
+  if (command === 'setQuota' && code === 'BAD_ARGUMENTS' && own === undefined)
+    return { message: `${path} cannot have a quota`, hint: 'If it is ephemeral or has a TTL, use its parent' };
   const text = path !== undefined && Object.hasOwn(TEXTS, code) ? TEXTS[code]?.(path) : undefined;
   if (text === undefined || path === undefined) {
     // A server's own message includes advice, which the generic hint could contradict.
@@ -78,6 +80,12 @@ export function refusalText(
       : { message: own, hint: undefined };
   }
   const [message, advice] = text;
+  if (code === 'NO_AUTH' && command?.startsWith('delete'))
+    return {
+      message: own ?? message,
+      hint: `${advice}. A znode with a quota needs admin: delete its children instead`,
+      variant: 'default',
+    };
   if (code !== 'NO_NODE' || !command?.startsWith('create'))
     return { message: own ?? message, hint: advice, variant: 'default' };
   const parent = path.slice(0, path.replace(/\/$/, '').lastIndexOf('/')) || '/';

@@ -10,10 +10,11 @@ import {
   levelOfKind,
   SHORT_PATH_BYTES_MAX,
 } from '@zkl/wire';
+import { withQuotaMark } from '@zkl/wire/internal';
 import { rejected, type Failure } from '../../base/failure.js';
 import { writeTooLargeMessage } from '../../options/message-sizes.js';
 import type { LevelGate } from '../../replica/levels/level-gate.js';
-import { CallerStamper } from '../../security/auth/caller-stamper.js';
+import { CallerStamper, pooled } from '../../security/auth/caller-stamper.js';
 import type { Client } from '../owners/owners.js';
 import type { ReplicatedLimits } from '../owners/replicated-limits.js';
 import { grantedTimeoutMs, type SessionTimeouts } from './granted-timeout.js';
@@ -42,8 +43,8 @@ const reader = new CommandReader();
  *
  * The caller's grants are checked before the feature level and the size, because those errors
  * describe the cluster (its members, their releases, its limits), which an unauthorised caller must
- * not learn. An accepted write is returned without a copy unless the caller's name must be added,
- * it opens a session, or `admitParents` rewrites it. `WriteCompletion` takes its outcome.
+ * not learn. An accepted write is returned without a copy unless it needs a prefix, it opens a
+ * session, or `admitParents` rewrites it. `WriteCompletion` takes its outcome.
  *
  * @param stamper - A connection that pipelines writes must pass the same one for all of them.
  */
@@ -72,7 +73,8 @@ export function admitWrite(
     ? admitParents(reader, prepared, permit?.requiredDepth(reader) ?? 0, levelFailure, rules.limits.writeBytesMax)
     : (levelFailure ?? prepared);
   if ('code' in logged) return logged;
-  const named = stamper?.named(logged, rules.state.rules.level) ?? logged;
+  const marked = permit?.mustKeepQuotas(reader) === true ? withQuotaMark(logged, pooled) : logged;
+  const named = stamper?.named(marked, rules.state.rules.level) ?? marked;
   return tooLarge(rules, named) ?? named;
 }
 

@@ -1,9 +1,22 @@
-import { createsParents, ERROR_CODES, KIND_MASK, KIND_SESSION_OPEN, type ErrorCode, type Result } from '@zkl/wire';
+import {
+  createsParents,
+  ERROR_CODES,
+  KIND_MASK,
+  KIND_SESSION_OPEN,
+  KIND_SET_QUOTA,
+  type ErrorCode,
+  type Result,
+} from '@zkl/wire';
 import type { Failure } from '../../base/failure.js';
 import type { Client } from '../owners/owners.js';
 import type { ReplicatedLimits } from '../owners/replicated-limits.js';
 import { resultOfParents } from './parents.js';
 import type { WriteReply } from './write-path.js';
+
+const QUOTA_NEEDS_ADMIN =
+  'Deleting a znode that has a quota needs admin at the deleted path, so nothing was deleted. Delete the children of that znode instead.';
+const QUOTA_NEEDS_PERSISTENCE =
+  'An ephemeral or TTL znode cannot have a quota, which would disappear with it. Set the quota on its parent.';
 
 /**
  * Completes a client's write, whatever protocol it arrived by: audits it once, charges a new
@@ -47,7 +60,14 @@ export class WriteCompletion {
     const result = this.finish(reply.result);
     if (result.kind !== 'error') return result;
     const { outcome, retryable } = ERROR_CODES[result.code];
-    return this.limitFailure ?? { code: result.code, outcome, retryable, path: result.path, zxid: result.zxid };
+    const { code, path, zxid } = result;
+    return this.limitFailure ?? { code, outcome, retryable, path, zxid, ...this.#explanationOf(code) };
+  }
+
+  /** No ACL applies to a unary call, and its path was valid, so only a quota gives these errors. */
+  #explanationOf(code: ErrorCode): Pick<Failure, 'message'> {
+    if (code === 'NO_AUTH') return { message: QUOTA_NEEDS_ADMIN };
+    return code === 'BAD_ARGUMENTS' && this.#kind === KIND_SET_QUOTA ? { message: QUOTA_NEEDS_PERSISTENCE } : {};
   }
 
   /** Call it for an abandoned write, or a caller could avoid the audit log by disconnecting. */

@@ -1,4 +1,4 @@
-import { asCaller, HAS_WRITE_ID, LEVEL_OF_CALLERS } from '@zkl/wire';
+import { asCaller, HAS_WRITE_ID, LEVEL_OF_CALLERS, tagOf } from '@zkl/wire';
 import type { Caller } from './caller.js';
 import type { Permit } from './permit.js';
 
@@ -32,7 +32,7 @@ export class CallerStamper {
    * too low for caller names, if it has no write id, or if the policy is not enforced.
    */
   named(command: Uint8Array, level: number): Uint8Array {
-    if (level < LEVEL_OF_CALLERS || ((command[0] ?? 0) & HAS_WRITE_ID) === 0) return command;
+    if (level < LEVEL_OF_CALLERS || (tagOf(command) & HAS_WRITE_ID) === 0) return command;
     if (this.#caller === undefined) {
       // A ZooKeeper connection may change its caller, and never learns its own client ids.
       if (!this.#permit.isEnforced || this.#permit.origin.isZooKeeper === true) return command;
@@ -43,6 +43,7 @@ export class CallerStamper {
   }
 }
 
-function pooled(bytes: number): Uint8Array {
+/** Allocates a small command from the pool of Node.js, which is faster than its own memory. */
+export function pooled(bytes: number): Uint8Array {
   return Buffer.allocUnsafe(bytes);
 }

@@ -1,7 +1,15 @@
-import { CommandReader, CompareReader, KIND_AS, KIND_TRANSACTION, PATH_BYTES_MAX } from '@zkl/wire';
+import {
+  CommandReader,
+  CompareReader,
+  KIND_AS,
+  KIND_DELETE,
+  KIND_DELETE_RECURSIVE,
+  KIND_TRANSACTION,
+  PATH_BYTES_MAX,
+} from '@zkl/wire';
 import type { Caller } from './caller.js';
 import { KIND_NEEDS, NEEDS, UNKNOWN, type Requirement } from './needs.js';
-import { READ, WRITE, describeRights } from './rights.js';
+import { ADMIN, READ, WRITE, describeRights } from './rights.js';
 
 /** A right that a call requires and the caller does not have. */
 export interface MissingRight {
@@ -53,6 +61,29 @@ export function missingRightForCommand(caller: Caller, reader: CommandReader): M
   const end = reader.sequential ? endOfParent(reader) : reader.pathEnd;
   if (caller.may(rights, bytes, pathStart, end)) return undefined;
   return { method: line.method, needs: describeRights(rights), path: textOf(bytes, pathStart, end) };
+}
+
+/**
+ * Whether the command, or a step in either branch of a transaction, deletes at a path where the
+ * caller may not remove quotas. A grant covers its subtree, so the descendants need no check.
+ */
+export function deletesWithoutAdmin(caller: Caller, reader: CommandReader): boolean {
+  const { kind, bytes } = reader;
+  if (kind === KIND_DELETE || kind === KIND_DELETE_RECURSIVE)
+    return !caller.may(ADMIN, bytes, reader.pathStart, reader.pathEnd);
+  return (
+    kind === KIND_TRANSACTION &&
+    (stepsDeleteWithoutAdmin(caller, bytes, reader.thenStart, reader.thenCount) ||
+      stepsDeleteWithoutAdmin(caller, bytes, reader.elseStart, reader.elseCount))
+  );
+}
+
+function stepsDeleteWithoutAdmin(caller: Caller, bytes: Uint8Array, start: number, count: number): boolean {
+  for (let i = 0, at = start; i < count; i++) {
+    at = step.readOperation(bytes, at, bytes.length);
+    if (deletesWithoutAdmin(caller, step)) return true;
+  }
+  return false;
 }
 
 /**

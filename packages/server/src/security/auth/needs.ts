@@ -98,6 +98,7 @@ const NEEDS_BY_KIND: Readonly<Record<KindName, Requirement>> = {
   setLimits: { method: 'SetLimits', need: 'operate' },
   planLevel: { method: 'PlanLevel', need: 'operate' },
   as: { method: 'As', need: 'to be a server' },
+  keepsQuotas: { method: 'KeepsQuotas', need: 'to be a server' },
   guarded: { method: 'Guarded', need: 'to be a server' },
   sessionAttach: { method: 'Attach', need: 'to be a server' },
   reap: { method: 'Reap', need: 'to be a server' },

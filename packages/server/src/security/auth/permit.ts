@@ -1,11 +1,17 @@
 import { formatZxid, type Zxid } from '@zkl/consensus';
-import { TIMER_MS_MAX, type CommandReader, type ErrorCode, type Result } from '@zkl/wire';
+import { KIND_SET_QUOTA, TIMER_MS_MAX, type CommandReader, type ErrorCode, type Result } from '@zkl/wire';
 import type { AuditEntry, AuditLog } from '../audit-log.js';
 import { rejected, shownPath, type Failure } from '../../base/failure.js';
 import { auditEntriesOf } from './audit-write.js';
 import { ANYONE } from './caller.js';
 import { identify, type Identity, type Origin, type Trust } from './identify.js';
-import { missingRight, missingRightForCommand, unwritableDepth, type MissingRight } from './missing-rights.js';
+import {
+  deletesWithoutAdmin,
+  missingRight,
+  missingRightForCommand,
+  unwritableDepth,
+  type MissingRight,
+} from './missing-rights.js';
 import { KIND_NEEDS, METHOD_NEEDS, UNKNOWN, type Requirement } from './needs.js';
 import type { Refusals } from './refusals.js';
 import { hasMark, withMark, withoutMark } from './session-mark.js';
@@ -148,6 +154,11 @@ export class Permit {
   /** The number of leading path components that this authorized command must not create. */
   requiredDepth(reader: CommandReader): number {
     return this.isEnforced ? unwritableDepth(this.#identity.caller, reader) : 0;
+  }
+
+  /** Whether this authorized command needs the mark of `keeps-quotas.ts`. */
+  mustKeepQuotas(reader: CommandReader): boolean {
+    return this.isEnforced && (reader.kind === KIND_SET_QUOTA || deletesWithoutAdmin(this.#identity.caller, reader));
   }
 
   /**
