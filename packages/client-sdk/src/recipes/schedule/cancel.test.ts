@@ -26,6 +26,12 @@ it('a second mark changes nothing, and the attempts in a mark of 0.13 are read',
   expect(() => parseRecord(JSON.stringify(marked).replace('Made":2', 'Made":"2"'), '/job')).toThrow('damaged');
 });
 
+it.each([undefined, '6'])('a run whose instance would ignore the mark is refused: %s', (cancellableToken) => {
+  expect(() => stepOf(recordOf({ ...RUNNING, cancellableToken }), 7n)).toThrow(
+    expect.objectContaining({ code: 'UNIMPLEMENTED', outcome: 'rejected' }),
+  );
+});
+
 it.each([undefined, 8n])('a run whose instance is gone ends at once, if the first runner is %s', (token) => {
   const record = recordOf({ ...RUNNING, cancellableToken: undefined });
   expect(stepOf(record, token)).toMatchObject({ kind: 'end', record: { runs: [CANCELLED] } });

@@ -3,6 +3,7 @@
  * run that no instance is executing. A running attempt only gets a mark, and its runner records the
  * outcome when the function has ended.
  */
+import { makeError } from '../../base/api/zkl-error.js';
 import { badArguments, show } from '../../base/options/validate.js';
 import { isSameSecond, timeText, type EndedRun, type JobRecord } from './job-record.js';
 import type { JobZnodes } from './job-znodes.js';
@@ -39,6 +40,7 @@ export function findTarget({ current, runs }: JobRecord, name: string, scheduled
   );
 }
 
+/** @throws {@link ZklError} `UNIMPLEMENTED` if the attempt's instance would not notice the mark. */
 export function planCancel(record: JobRecord, { token }: Pick<JobZnodes, 'token'>, target: Target): CancelStep {
   const outcomes = outcomesOf(record.runs, target.scheduledAt);
   // The record drops its oldest outcomes, so the earlier ones may have become fewer.
@@ -47,6 +49,13 @@ export function planCancel(record: JobRecord, { token }: Pick<JobZnodes, 'token'
   const { current } = record;
   if (current?.scheduledAt !== target.scheduledAt) return { kind: 'forgotten' };
   if (token === undefined || current.token !== String(token)) return { kind: 'end', record: endCancelled(record) };
+  if (current.cancellableToken !== current.token)
+    throw makeError({
+      code: 'UNIMPLEMENTED',
+      message: `The run of ${show(target.name)} was not cancelled, because the SDK of its instance ${show(current.instance)} is too old`,
+      outcome: 'rejected',
+      hint: 'Pause the job, stop that instance, cancel again, and resume the job',
+    });
   const { isStopping: _isStopping, ...run } = current;
   return { kind: 'mark', record: { ...record, current: { ...run, isCancelled: true } } };
 }

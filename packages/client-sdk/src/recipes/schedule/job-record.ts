@@ -47,8 +47,8 @@ export interface OpenRun extends RunRecord {
   /** The fencing token of the attempt, until its end is recorded. */
   readonly token?: string | undefined;
   /**
-   * Equals `token` if the attempt's instance supports cancellation. Instances of 0.13 read it
-   * before they cancel an attempt.
+   * Equals `token` if the attempt's instance supports cancellation. A flag would not do, because
+   * an instance without that support keeps the field when it starts the next attempt.
    */
   readonly cancellableToken?: string | undefined;
   readonly timeoutAt?: number | undefined;
