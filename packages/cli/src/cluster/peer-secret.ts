@@ -10,7 +10,7 @@ import { readConfigText } from './config-file.js';
 export const SECRET_FILES = ['peer.secret', 'tls/peer.secret'] as const;
 
 /** The absolute path of the peer secret that the cluster provides. The file may not exist. */
-export function secretFileOf(folder: string, { tls }: ClusterFile): string {
+function secretFileOf(folder: string, { tls }: ClusterFile): string {
   return resolve(folder, SECRET_FILES[tls === undefined ? 0 : 1]);
 }
 

@@ -48,7 +48,6 @@ export class PeerDirectory {
   admits(id: ServerId, info: HandshakeInfo): boolean {
     if (id === 0 || !this.takesRequestsFrom(id)) return false;
     if (this.#configured.has(id) || this.members.has(id)) return true;
-    if (info === undefined) return false;
     return this.zxid !== undefined || (info.membersZxid !== undefined && info.members.includes(this.#options.id));
   }
 

@@ -34,7 +34,7 @@ export interface WorldClientContext {
   readonly history: WorldHistory;
   /** The ids of the sessions that the simulated operator has ended by force. */
   readonly forced: ReadonlySet<number>;
-  /** Replaces the hooks of the client's channels, to imitate an earlier SDK or a proxy. */
+  /** Replaces the hooks of the client's channels, to imitate a proxy. */
   readonly makeHooks?: (() => ChannelHooks) | undefined;
   /** The only server that the client may use. By default the seed decides if there is one. */
   readonly pinnedTo?: number | undefined;

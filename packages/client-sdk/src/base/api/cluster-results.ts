@@ -167,7 +167,7 @@ export interface LevelMember {
   readonly serverId: number;
   /** False if the queried server has no peer connection to this member. */
   readonly connected: boolean;
-  /** The member's zkl version. Undefined if the member is too old to report it. */
+  /** The member's zkl version. Undefined if the member has not reported it. */
   readonly version: string | undefined;
   /** The highest feature level that the member supports. */
   readonly levelMax: number;

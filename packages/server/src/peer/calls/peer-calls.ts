@@ -77,7 +77,7 @@ export class PeerCalls {
             controller.signal,
           );
           const { info } = await query;
-          if (info !== undefined && (rank === 0 || !infos.has(id))) infos.set(id, info);
+          if (rank === 0 || !infos.has(id)) infos.set(id, info);
         }),
       );
       await Promise.allSettled(queries);

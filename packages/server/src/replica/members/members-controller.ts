@@ -154,9 +154,9 @@ export class MembersController {
   #planAnnouncement({ address, wantsVote }: Announcement, from: RemoteIdentity | undefined): Plan {
     const { options, membership, identity, transport, state } = this.#dependencies;
     const id = from?.id ?? membership.selfId;
-    const mismatch = from?.info && identity.mismatchWith({ ...from.info, id });
+    const mismatch = from && identity.mismatchWith({ ...from.info, id });
     if (mismatch !== undefined) return refused(`The server does not belong to this cluster: ${mismatch.message}.`);
-    const replaced = from?.info && this.#dependencies.incarnations.refusalOf(id, from.info);
+    const replaced = from && this.#dependencies.incarnations.refusalOf(id, from.info);
     if (replaced !== undefined) return refused(`The id is in use: ${replaced.message}.`);
     // A server with this cluster's data may have been removed while it was stopped for a change of
     // its TLS mode or policy, which it must be able to complete.
@@ -169,7 +169,7 @@ export class MembersController {
       wantsVote,
       superseded: departed(this.#states.read(), options.timing.replaceAfterMs, 'join'),
       hasData: from?.info.history !== undefined,
-      isFormerOwner: (listed) => from?.info !== undefined && isFormerOwner(from.info, listed, membership.zxid),
+      isFormerOwner: (listed) => from !== undefined && isFormerOwner(from.info, listed, membership.zxid),
       connectedAs: (other) => {
         if (other === membership.selfId) return from === undefined ? 'applicant' : 'other';
         const incarnation = transport.incarnationOf(other);
