@@ -419,34 +419,14 @@ it('withLock does not overtake earlier calls that waited for the session to open
   }
 });
 
-it('withLock still holds the lock four microtasks after its function has returned', async () => {
-  const isAbortedLater = async (signal: AbortSignal): Promise<boolean> => {
-    for (let ticks = 0; ticks < 4; ticks += 1) await Promise.resolve();
-    return signal.aborted;
-  };
-  const { later } = await withLock(client, '/lingering', ({ signal }) => ({ later: isAbortedLater(signal) }));
-  expect(await later).toBe(false);
-});
-
-it('withLock with ifAvailable gets the lock if the previous function calls it as its last step', async () => {
+it.each([0, 1, 20])('a try from inside the function finds the lock held, before %i further awaits', async (count) => {
   const take = (fn: () => unknown): Promise<unknown> => withLock(client, '/again', fn, { ifAvailable: true });
   let next: Promise<unknown> | undefined;
-  await take(() => void (next = take(() => 'ran')));
-  expect(await next).toBe('ran');
-});
-
-it('withLock does not join the queue if it is aborted within four microtasks', async () => {
-  await client.create('/never-joined');
-  await withLock(client, '/never-joined', () => undefined);
-  const before = await client.exists('/never-joined');
-  const controller = new AbortController();
-  const taking = withLock(client, '/never-joined', () => undefined, { signal: controller.signal });
-  for (let ticks = 0; ticks < 4; ticks += 1) await Promise.resolve();
-  controller.abort();
-  await expect(taking).rejects.toMatchObject({ name: 'AbortError' });
-  // This read follows any join, because both use the shared session.
-  const taken = await withLock(client, '/never-joined', () => client.exists('/never-joined'), { ifAvailable: true });
-  expect(taken?.cversion).toBe(before!.cversion + 1);
+  await take(async () => {
+    next = take(() => 'ran');
+    for (let step = 0; step < count; step += 1) await Promise.resolve();
+  });
+  expect([await next, await take(() => 'ran')]).toEqual([undefined, 'ran']);
 });
 
 it('close ends the wait of a withLock that a finished function has left behind', async () => {
@@ -455,10 +435,6 @@ it('close ends the wait of a withLock that a finished function has left behind',
   let waiting: Promise<unknown> | undefined;
   await withLock(closing, '/leaving', () => void (waiting = failure(withLock(closing, '/left-behind', () => 0))));
   await until(async () => (await childrenOf('/left-behind')).length === 2);
-  // The client stays open for this function, and the wait must not last as long.
-  const error = await withLock(closing, '/leaving', async () => {
-    void closing.close();
-    return await waiting;
-  });
-  expect(error).toMatchObject({ code: 'CLIENT_CLOSED' });
+  await closing.close();
+  expect(await waiting).toMatchObject({ code: 'CLIENT_CLOSED' });
 });

@@ -347,20 +347,3 @@ describe('a typed node', () => {
     expect((await failure(node.get())).message).toContain('port is no number');
   });
 });
-
-it("a loop has taken both events of a transaction's two steps when run resolves", async () => {
-  await client.create('/two-steps');
-  const watch = client.watch('/two-steps');
-  await watch.ready();
-  let events = 0;
-  const counting = (async () => {
-    for await (const _ of watch) events += 1;
-  })();
-  // This is only at stake if the events and the reply arrive together, as they do in most rounds.
-  for (let round = 1; round <= 20; round += 1) {
-    await client.transaction().set('/two-steps', 'a').set('/two-steps', 'b').run();
-    expect(events).toBe(2 * round);
-  }
-  watch.close();
-  await counting;
-});

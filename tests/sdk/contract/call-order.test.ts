@@ -1,5 +1,5 @@
-/** A handover that waits for a recipe's write keeps its place among the calls of its session. */
-import { Barrier, claim, enqueue, Group, Lock, Queue, runOnce, schedule, Schedules } from '@zkl/client-sdk';
+/** A handover that waits for a recipe's write keeps its place among the other handovers. */
+import { Barrier, claim, enqueue, Group, Lock, runOnce, schedule, Schedules } from '@zkl/client-sdk';
 import type { Client, Session } from '@zkl/client-sdk';
 import { describe, expect, it } from 'vitest';
 import { inVirtualTime, type Scene } from './virtual-time.js';
@@ -10,63 +10,7 @@ const withSession = (use: (session: Session, client: Client, scene: Scene) => Pr
     await use(await client.session(), client, scene);
   });
 
-async function takeItem(session: Session) {
-  await enqueue(session, '/in', '');
-  return await new Queue(session, '/in').take();
-}
-
 describe('a handover behind an unawaited enqueue is not overtaken by', () => {
-  it(
-    'a write',
-    withSession(async (session) => {
-      const held = await new Lock(session, '/lock').acquire();
-      await Promise.all([enqueue(session, '/out', ''), held.release(), session.delete('/lock')]);
-      expect(await session.exists('/lock')).toBeUndefined();
-    }),
-  );
-
-  it(
-    'a read',
-    withSession(async (session) => {
-      const item = await takeItem(session);
-      const calls = Promise.all([enqueue(session, '/out', ''), item.acknowledge()]);
-      expect(await session.exists('/in/items')).toMatchObject({ numChildren: 0 });
-      await calls;
-    }),
-  );
-
-  it(
-    'an item, if both wait for another stream',
-    withSession(async (session, client) => {
-      await enqueue(session, '/done', '');
-      const item = await takeItem(session);
-      const earlier = [client.put('/status', ''), enqueue(session, '/out', '')];
-      await Promise.all([...earlier, item.acknowledge(), enqueue(session, '/done', '')]);
-      expect((await session.exists('/in/items'))!.pzxid).toBeLessThan((await session.exists('/done/items'))!.pzxid);
-    }),
-  );
-
-  it(
-    'a mirror',
-    withSession(async (session) => {
-      const item = await takeItem(session);
-      const calls = Promise.all([enqueue(session, '/out', ''), item.acknowledge()]);
-      expect((await session.mirror('/in/items')).children('/in/items')).toEqual([]);
-      await calls;
-    }),
-  );
-
-  it(
-    'the wait of a recipe',
-    withSession(async (session) => {
-      const item = await takeItem(session);
-      await enqueue(session, '/in', 'second');
-      const calls = Promise.all([enqueue(session, '/a/b/c/d', ''), item.release()]);
-      expect((await new Queue(session, '/in').take()).text()).toBe(item.text());
-      await calls;
-    }),
-  );
-
   it(
     'the later calls of its barrier',
     withSession(async (session) => {
@@ -74,17 +18,6 @@ describe('a handover behind an unawaited enqueue is not overtaken by', () => {
       await gate.raise();
       await Promise.all([enqueue(session, '/out', ''), gate.lift(), gate.raise(), gate.lift(), session.exists('/')]);
       expect(await session.exists('/gate')).toBeUndefined();
-    }),
-  );
-
-  it(
-    'a write, if the enqueue has just settled',
-    withSession(async (session) => {
-      const [a, b, c] = await Promise.all(['/a', '/b', '/c'].map((path) => new Lock(session, path).acquire()));
-      const [enqueued, released] = [enqueue(session, '/out', ''), a!.release()];
-      await enqueued;
-      await Promise.all([released, b!.release(), c!.release(), session.delete('/c')]);
-      expect(await session.exists('/c')).toBeUndefined();
     }),
   );
 

@@ -141,7 +141,6 @@ export class Caller {
     options: CallOptions,
     steps?: WriteSteps,
   ): Promise<T> {
-    this.handover.due.beforeCall(options);
     return this.pipeline.call<T>({ kind: 'write', command, steps }, path, bytes, toResult, options);
   }
 
@@ -154,7 +153,6 @@ export class Caller {
     const atLeast = options.atLeast === undefined ? undefined : toZxid(zxid('atLeast', options.atLeast));
     checkConsistency(options);
     const linearizable = options.consistency !== 'local';
-    this.handover.due.beforeCall(options);
     return this.pipeline.call<T>({ kind: 'read', query, linearizable, atLeast }, path, 0, toResult, options);
   }
 

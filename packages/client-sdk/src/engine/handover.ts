@@ -9,7 +9,6 @@
 import { onAbort } from '../base/signals/on-abort.js';
 import { withResolvers } from '../base/signals/with-resolvers.js';
 import type { ClusterAccess } from './cluster-access.js';
-import { DueHandovers } from './due-handovers.js';
 import type { Exclusions } from './stream/exclusions.js';
 import type { PipelineProgress } from './stream/pipeline-progress.js';
 import type { WatchProgress } from './stream/watch-progress.js';
@@ -42,8 +41,6 @@ export interface HandoverOptions {
   readonly isItem?: boolean | undefined;
   /** The write only frees a lock, as an expiry would, and does not state that work is done. */
   readonly isRelease?: boolean | undefined;
-  /** The write is no internal call, so the handovers of other streams must follow it. */
-  readonly isOrdinary?: boolean | undefined;
 }
 
 const UNCONFIRMED =
@@ -60,7 +57,6 @@ interface UnsentWrite {
  * the call behind it keeps its place among the caller's other calls. None rejects.
  */
 export class Handover {
-  readonly due: DueHandovers;
   readonly #limitMs: number;
   readonly #caller: Caller;
   readonly #ends = new Set<() => void>();
@@ -75,7 +71,6 @@ export class Handover {
 
   constructor(caller: Caller, sessionTimeoutMs: number) {
     this.#caller = caller;
-    this.due = new DueHandovers(caller.clusterAccess.activity.dueWrites);
     this.#limitMs = sessionTimeoutMs / 4;
   }
 
@@ -84,7 +79,7 @@ export class Handover {
     return this.#lastWait;
   }
 
-  /** Resolves when the last handover of `path` is sent or due. Undefined if it is. */
+  /** Resolves when the last handover of `path` is sent. Undefined if it is. */
   lastWaitFor(path: string): Promise<void> | undefined {
     return this.#lastWaitByPath.get(path);
   }
@@ -92,8 +87,7 @@ export class Handover {
   /** Call before the write that hands work on. Writes that are made later are not waited for. */
   untilWritten(path: string | undefined, options: HandoverOptions = {}): Promise<void> | undefined {
     if (this.#hasEnded) return undefined;
-    const { compoundWrites, recipeWrites, origins, dueWrites, abandonedWrites } = this.#caller.clusterAccess.activity;
-    for (const due of dueWrites) if (due !== this.due || options.bypassesStream) due.beforeCall();
+    const { compoundWrites, recipeWrites, origins, abandonedWrites } = this.#caller.clusterAccess.activity;
     const writes = this.#writesOfOtherStreams(options);
     const { isItem, origin } = options;
     const recipes = isItem ? undefined : recipeWrites.finished;
@@ -152,12 +146,7 @@ export class Handover {
    * the caller must write at once.
    */
   delay<T>(path: string | undefined, write: () => Promise<T>, options: HandoverOptions = {}): Promise<T> | undefined {
-    const { compoundWrites, recipeWrites, writing } = this.#caller.clusterAccess.activity;
-    // A program cannot order its calls behind the end of a function, a lease or a session.
-    const hasPlace = options.origin === undefined && path !== undefined;
-    const followsRecipes = recipeWrites.finished !== undefined || this.#lastWait !== this.#lastWaitForItems;
-    const mayBeDue = hasPlace && !options.isItem && followsRecipes;
-    const untilDue = mayBeDue ? this.untilWritten(path, { ...options, isItem: true }) : undefined;
+    const { compoundWrites, writing } = this.#caller.clusterAccess.activity;
     const wait = this.untilWritten(path, options);
     if (wait === undefined) {
       if (!options.bypassesStream) this.followAbandonedWrites(path, options.withinMs);
@@ -168,26 +157,13 @@ export class Handover {
     const send = (): Promise<T> => {
       if (this.#unsent.delete(send) && !options.bypassesStream)
         this.followAbandonedWrites(path, options.withinMs, performance.now() - startMs);
-      return (written ??= this.due.write(send, write));
+      return (written ??= write());
     };
     // `untilWritten` has just removed the other streams whose writes are all confirmed.
     const followsWork =
       compoundWrites.finished !== undefined || [...writing].some((each) => each !== this.#caller.pipeline.progress);
     this.#unsent.set(send, { isRelease: options.isRelease, followsWork });
-    if (mayBeDue) this.#makeDue(path, untilDue, () => this.#unsent.has(send) && this.due.add(send, options.isOrdinary));
     return wait.then(send);
-  }
-
-  /** Later items and calls for `path` wait only until the handover is due, and then send it. */
-  #makeDue(path: string, untilDue: Promise<void> | undefined, add: () => void): void {
-    this.#lastWaitForItems = untilDue;
-    if (untilDue === undefined) {
-      this.#lastWaitByPath.delete(path);
-      add();
-    } else {
-      this.#lastWaitByPath.set(path, untilDue);
-      void untilDue.then(add);
-    }
   }
 
   /**

@@ -8,7 +8,7 @@ import type { WatchEvent } from '../base/api/watch.js';
 import type { CreateResult } from '../base/api/results.js';
 import { SEND_CREATE, type AnyCreate, type Send } from '../base/send-create.js';
 import { INTERNAL_CALL } from '../base/internal-call.js';
-import { afterHandovers, handOver, takeOver } from './internal/hand-over.js';
+import { afterHandovers, handOver, recipeWrite, takeOver } from './internal/hand-over.js';
 import { checkArguments } from '../base/options/call-arguments.js';
 
 export type { AcquireOptions } from './internal/holding.js';
@@ -64,7 +64,10 @@ export class Barrier {
     const own = this.#own;
     this.#own = undefined;
     const remove = (): Promise<boolean> => (own === undefined ? this.#delete() : removeOwn(this.#calls, own));
-    return handOver(this.#calls, this.path, remove, { isOrdinary: true });
+    const lifting = handOver(this.#calls, this.path, remove);
+    // It is the application's write, so later handovers wait for it.
+    using _ = recipeWrite(this.#calls);
+    return await lifting;
   }
 
   async #delete(): Promise<boolean> {

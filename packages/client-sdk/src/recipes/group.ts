@@ -59,7 +59,7 @@ export class Group {
     checkArguments('join(session, name, data)', undefined, arguments[3]);
     const path = `${this.path}/${name}`;
     using _ = recipeWrite(session);
-    await withFolder(session, path, (step) => session.create(path, data, { ...step, mode: 'ephemeral' }));
+    await withFolder(session, path, () => session.create(path, data, { mode: 'ephemeral' }));
   }
 
   /**

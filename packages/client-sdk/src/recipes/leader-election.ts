@@ -17,7 +17,6 @@ import { untilAborted } from './internal/until-aborted.js';
 import { withLoopTasks, type StartBody } from '../engine/work/loop-tasks.js';
 import { Work } from '../engine/work/work.js';
 import { renewedSessions } from './internal/renewed-sessions.js';
-import { sendDueHandovers } from './internal/hand-over.js';
 import { INTERNAL_CALL } from '../base/internal-call.js';
 import { ELECTION_DATA } from './leader-election/layout.js';
 
@@ -116,7 +115,6 @@ export class LeaderElection {
     checkArguments('leaders(options)', options, arguments[1]);
     onlyKnown('leaders', options, ['signal']);
     this.#session.signal.throwIfAborted();
-    sendDueHandovers(this.#session);
     try {
       for await (const entry of leadingEntries(this.#session, this.path, options.signal))
         yield entry && toLeader(entry);

@@ -70,7 +70,7 @@ export async function enqueue(calls: Calls, path: string, data: DataInput): Prom
   // The caller may reuse its buffer during the wait.
   const copy = data instanceof Uint8Array ? Uint8Array.prototype.slice.call(data) : data;
   const prefix = path + ITEM_PREFIX;
-  const create = (step: object): Promise<unknown> => calls.create(prefix, copy, { ...step, sequential: true });
+  const create = (): Promise<unknown> => calls.create(prefix, copy, { sequential: true });
   using _ = recipeWrite(calls);
   await handOver(calls, path, () => withFolder(calls, prefix, create), { isItem: true });
 }

@@ -2,21 +2,18 @@ import type { Client } from '../client/api/client.js';
 import { badArguments, flag, show } from '../base/options/validate.js';
 import { deferred } from './internal/deferred.js';
 import { holdIfFree, lostError, untilFirst } from './lock-queue/contender.js';
-import { refuseNestedLock } from './lock-queue/self-wait.js';
+import { isInsideLock, refuseNestedLock } from './lock-queue/self-wait.js';
 import type { AcquireOptions, Holding, SessionHolding } from './internal/holding.js';
 import { diagnosticsOf, drainOf } from './internal/internals-of.js';
 import { limitOf } from './internal/until-aborted.js';
 import { refreshFor, SessionUse } from './internal/shared-session.js';
 import { checkArguments, checkCallOptions, checkClient } from '../base/options/call-arguments.js';
 import { requirePath } from '../base/options/path.js';
-import { inTask } from '../engine/work/tasks.js';
 import { Work, type Outcome } from '../engine/work/work.js';
 import { makeError, type ZklError } from '../base/api/zkl-error.js';
 
 export type { AcquireOptions } from './internal/holding.js';
 export { lockHolder, type LockHolder } from './lock-queue/lock-holder.js';
-
-const RESOLVED = Promise.resolve();
 
 /** Options of {@link withLock}. */
 export interface WithLockOptions extends AcquireOptions {
@@ -115,6 +112,8 @@ export async function withLock<T>(
   const { data } = options;
   if (data !== undefined && typeof data !== 'string')
     throw badArguments(`Invalid data: ${show(data)}`, 'Pass a string', path);
+  // A read of the queue would race with the release.
+  if (ifAvailable && isInsideLock(client, path)) return undefined;
   if (!ifAvailable && options.timeoutMs === undefined) refuseNestedLock(client, path);
   const requestMs = diagnosticsOf(client).timeoutMs;
   const { signal, timeoutMs = ifAvailable ? requestMs : undefined } = options;
@@ -126,18 +125,9 @@ export async function withLock<T>(
     const work = new Work(drainOf(use.session!), { name: `The function of withLock for ${path}`, path, blocks }, held);
     let value: T;
     try {
-      const finish = work.start();
-      try {
-        const outcome = await inTask(work.task, () => work.call(() => fn(work.argument({ token: held.token }))));
-        if (outcome.kind !== 'succeeded') throw errorOf(outcome, path, held, work);
-        value = outcome.value;
-      } finally {
-        // A write that the function has not awaited may begin a few microtasks after its return,
-        // and must still precede the release.
-        await RESOLVED;
-        finish();
-        await RESOLVED;
-      }
+      const outcome = await work.run(() => work.call(() => fn(work.argument({ token: held.token }))));
+      if (outcome.kind !== 'succeeded') throw errorOf(outcome, path, held, work);
+      value = outcome.value;
     } catch (error) {
       return await releaseAndThrow(held, work, error);
     }

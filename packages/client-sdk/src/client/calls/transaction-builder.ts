@@ -10,7 +10,6 @@ import {
 import { IMPLICIT_MARKER } from '@zkl/wire/internal';
 import { attempt } from '../../base/attempt.js';
 import { isImplicitContainer } from '../../base/implicit-container.js';
-import { isInternalCall } from '../../base/internal-call.js';
 import { checkArguments, checkCallOptions } from '../../base/options/call-arguments.js';
 import { INTERNALS, type Internals } from '../internals.js';
 import type { Caller } from '../../engine/caller.js';
@@ -176,10 +175,7 @@ export class TransactionBuilder implements Transaction {
   }
 
   run(options: CallOptions = {}, extra?: unknown): Promise<TransactionResult> {
-    const send = (): Promise<TransactionResult> => this.#send(options, extra);
-    // An async function settles a few microtasks after the reply. Programs depend on that delay,
-    // in which a loop over a watch takes the transaction's second event.
-    return isInternalCall(options ?? {}) ? attempt(send) : (async () => send())();
+    return attempt(() => this.#send(options, extra));
   }
 
   #send(options: CallOptions, extra: unknown): Promise<TransactionResult> {

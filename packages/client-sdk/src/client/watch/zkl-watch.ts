@@ -102,7 +102,6 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
       previousData: flag('previousData', options.previousData, false),
       root: caller.root,
     };
-    caller.handover.due.beforeCall(options);
     this.isInternal = isInternalCall(options);
     this.#caller = caller;
     this.#changes = caller.clusterAccess.clusterUuids.changes;

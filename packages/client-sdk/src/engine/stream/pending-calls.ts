@@ -71,7 +71,7 @@ export class PendingCalls {
     }
     this.#settle(operation);
     // Calls settle in order, so a result must not overtake a delayed error.
-    operation.resolve((this.#rejecting === 0 ? result : delayed(() => result)) as never);
+    operation.resolve((this.#rejecting === 0 ? result : whenAdopted(() => result)) as never);
   }
 
   /** Rejects a pending operation. */
@@ -99,7 +99,7 @@ export class PendingCalls {
       recaptureStack(error, rethrow);
       throw error;
     };
-    operation.resolve(delayed(rethrow) as never);
+    operation.resolve(whenAdopted(rethrow) as never);
   }
 
   #settle(operation: Operation, error?: unknown): void {
@@ -115,7 +115,10 @@ export class PendingCalls {
   }
 }
 
-/** Calls `step` after two microtasks. Adopting the returned promise takes one. */
-function delayed<T>(step: () => T): Promise<T> {
-  return Promise.resolve().then().then(step);
+/**
+ * Resolve a promise with this, and `step` settles it from a reaction that it already depends on.
+ * All steps take this one path, so they keep their order.
+ */
+function whenAdopted<T>(step: () => T): PromiseLike<T> {
+  return { then: (resolve, reject) => Promise.resolve().then(step).then(resolve, reject) };
 }

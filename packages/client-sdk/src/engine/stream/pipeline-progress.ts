@@ -1,4 +1,3 @@
-import type { DueHandovers } from '../due-handovers.js';
 import type { Operation } from '../shared/operation.js';
 import { AbandonedWrites } from './abandoned-writes.js';
 import type { WriteOrigins } from './write-origins.js';
@@ -19,8 +18,6 @@ export class ClientActivity {
   readonly recipeWrites: PendingWrites = new PendingWrites();
   /** The writes that hand work on and had to wait, until they are answered. */
   readonly delayedWrites: PendingWrites = new PendingWrites();
-  /** The due handovers of each stream that has an ordinary write among them. */
-  readonly dueWrites: Set<DueHandovers> = new Set();
   /** Undefined without async context, as in browsers. Functions then wait as handles do. */
   origins: WriteOrigins | undefined;
 }

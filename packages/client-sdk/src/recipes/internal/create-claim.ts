@@ -15,5 +15,5 @@ export async function createClaim(
 ): Promise<CreateResult> {
   const options: CreateOptions = { ...call, mode: 'ttl', ttlMs, ifAbsent: true };
   using _ = recipeWrite(calls);
-  return await withFolder(calls, path, (step) => calls.create(path, data, { ...step, ...options }), call);
+  return await withFolder(calls, path, () => calls.create(path, data, options), call);
 }

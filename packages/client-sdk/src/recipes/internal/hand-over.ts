@@ -18,12 +18,8 @@ export function handOver<T>(
   if (delayed === undefined) {
     const written = write();
     // The write waits in its stream, where `close` would drop it. A session's close follows it.
-    if (!caller.hasSession && caller.pipeline.exclusions.areNeeded) {
-      const finish = delayedWrites.begin();
-      // Returning this promise instead would delay the result by a microtask.
-      written.then(finish, finish);
-    }
-    return written;
+    const isExposed = !caller.hasSession && caller.pipeline.exclusions.areNeeded;
+    return isExposed ? written.finally(delayedWrites.begin()) : written;
   }
   // If a function's release counted, the functions inside another one would wait for each other.
   const finishOwn = options?.origin === undefined ? origins?.beginOwn() : undefined;
@@ -34,7 +30,6 @@ export function handOver<T>(
 export function recipeWrite(via: object): Disposable {
   // A recipe that only makes calls also works with a client of another release.
   const caller = ifPermitted(() => internalsOf(via))?.caller;
-  caller?.handover.due.beforeCall();
   const activity = caller?.clusterAccess.activity;
   const finishes = [activity?.recipeWrites.begin(), activity?.origins?.beginOwn()];
   return { [dispose]: () => finishes.forEach((finish) => finish?.()) };
@@ -42,16 +37,7 @@ export function recipeWrite(via: object): Disposable {
 
 /** Makes a call after the handovers of `path` that are still waiting, as the program ordered it. */
 export function afterHandovers<T>(via: object, path: string, call: () => Promise<T>): Promise<T> {
-  const inOrder = (): Promise<T> => {
-    sendDueHandovers(via);
-    return call();
-  };
-  return internalsOf(via).caller?.handover.lastWaitFor(path)?.then(inOrder) ?? inOrder();
-}
-
-/** For a call of the application that begins with an internal request: see `due-handovers.ts`. */
-export function sendDueHandovers(via: object): void {
-  ifPermitted(() => internalsOf(via))?.caller?.handover.due.beforeCall();
+  return internalsOf(via).caller?.handover.lastWaitFor(path)?.then(call) ?? call();
 }
 
 /**

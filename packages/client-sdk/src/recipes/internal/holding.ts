@@ -48,8 +48,7 @@ export interface Holding extends AsyncDisposable {
    *
    * - For a write that was given up, it waits until the cluster would refuse a late copy.
    * - A recipe's write, such as `claim` or `enqueue`, counts until it has settled. To keep the
-   *   order of calls, a new queue item does not wait for its later steps, and a handle stops
-   *   waiting for them at the next call of its session, or of its client if it has none.
+   *   order of calls, a new queue item does not wait for its later steps.
    * - `withLock`, `runOnce`, jobs and redlock's `using` wait for their function's updates, but not
    *   for those that other code has queued. On a znode with a long queue of updates, the async
    *   context decides which are the function's.

@@ -6,7 +6,7 @@ import type { Session } from '../../client/api/session.js';
 import { diagnosticsOf } from './internals-of.js';
 import { pause } from './lasting.js';
 import { IMPLICIT_CONTAINER } from '../../base/implicit-container.js';
-import { INTERNAL_CALL, RECIPE_STEP } from '../../base/internal-call.js';
+import { INTERNAL_CALL } from '../../base/internal-call.js';
 
 /**
  * The longest possible deadline, for a recipe's own operations whose outcome must not stay unknown.
@@ -62,24 +62,20 @@ async function createContainer(calls: Pick<Calls, 'create'>, path: string, optio
   }
 }
 
-/**
- * Makes a write that creates `path`. While its parent is missing, creates that and tries again.
- *
- * @param write - Spreads `step` into its options, unless it is an internal call.
- */
+/** Makes a write that creates `path`. While its parent is missing, creates that and tries again. */
 export async function withFolder<T>(
   calls: Pick<Calls, 'create'>,
   path: string,
-  write: (step: object) => Promise<T>,
+  write: () => Promise<T>,
   options?: CallOptions,
 ): Promise<T> {
-  for (let step = {}; ; step = RECIPE_STEP) {
+  for (;;) {
     try {
-      return await write(step);
+      return await write();
     } catch (error) {
       const folder = isZklError(error, 'NO_NODE') ? foldersAbove(path).at(-1) : undefined;
       if (folder === undefined) throw error;
-      await ensureFolder(calls, folder, options && { ...RECIPE_STEP, ...options });
+      await ensureFolder(calls, folder, options);
     }
   }
 }

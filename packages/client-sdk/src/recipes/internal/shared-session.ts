@@ -9,6 +9,7 @@ import type { SessionHolding } from './holding.js';
 import { sessionsWithFailedRelease } from './own-znode.js';
 import { untilAborted } from './until-aborted.js';
 import { backgroundTimeout } from '../../base/process-hold.js';
+import { dispose } from '../../base/signals/join-signals.js';
 import { onAbort } from '../../base/signals/on-abort.js';
 import { withResolvers } from '../../base/signals/with-resolvers.js';
 import { INTERNAL_CALL } from '../../base/internal-call.js';
@@ -19,12 +20,6 @@ const IDLE_MS = 60_000;
 const SHORT_IDLE_MS = 1_000;
 /** How long a silent server can delay the exit of a process. The session then expires. */
 const CLOSE_MS = 500;
-/**
- * How long a call delays its first request on an open session. A function may start the next call
- * as its last step. That call must follow the function's end and its release, which take four
- * microtasks: otherwise `ifAvailable` finds the lock held, and `close` does not end the wait.
- */
-const START_MICROTASKS = 5;
 
 /** Closes the idle sessions of a process that has nothing else to do, so that none expires. */
 const idle = new Set<() => void>();
@@ -51,7 +46,7 @@ class SharedSession {
   #open: Session | undefined;
   #users = 0;
   /** The calls of `open` that have not settled. A later call must not overtake them. */
-  openers = 0;
+  #openers = 0;
   #idle: ReturnType<typeof setTimeout> | undefined;
 
   constructor(client: Pick<Client, 'session'>, options: SessionOptions, onUnused: () => void) {
@@ -61,8 +56,13 @@ class SharedSession {
   }
 
   /** The session, if it is open and no earlier call still waits for it. */
-  get current(): Promise<Session> | undefined {
-    return this.openers === 0 && this.#open?.signal.aborted === false ? this.#session : undefined;
+  get current(): Session | undefined {
+    return this.#openers === 0 && this.#open?.signal.aborted === false ? this.#open : undefined;
+  }
+
+  beginOpening(): Disposable {
+    this.#openers += 1;
+    return { [dispose]: () => void (this.#openers -= 1) };
   }
 
   /** Registers a user of the session. Returns a function that unregisters it. */
@@ -211,9 +211,12 @@ export class SessionUse {
     for (;;) {
       signal.throwIfAborted();
       this.#session = undefined;
-      const { current } = this.#shared;
-      if (current !== undefined) for (let step = 1; step < START_MICROTASKS; step += 1) await current;
-      const session = await (current ?? this.#open(signal));
+      let session = this.#shared.current;
+      if (session === undefined) {
+        // It counts until the step in which its attempt starts, so that no later call overtakes it.
+        using _ = this.#shared.beginOpening();
+        session = await this.#open(signal);
+      }
       signal.throwIfAborted();
       this.#session = session;
       // The heartbeat travels beside the request for the lock, so `refreshFor` rarely has to wait.
@@ -230,7 +233,6 @@ export class SessionUse {
   }
 
   async #open(signal: AbortSignal): Promise<Session> {
-    this.#shared.openers += 1;
     try {
       return await untilAborted(this.#shared.open(signal), signal);
     } catch (error) {
@@ -238,8 +240,6 @@ export class SessionUse {
       const drain = drainOf(this.#client);
       if (drain.isOverdue && isPassing(error)) drain.refuseLocks();
       throw error;
-    } finally {
-      this.#shared.openers -= 1;
     }
   }
 }

@@ -4,7 +4,6 @@ import { badArguments, show } from '../../base/options/validate.js';
 import { JoinedSignal, dispose } from '../../base/signals/join-signals.js';
 import { onAbort } from '../../base/signals/on-abort.js';
 import type { Watch, WatchEvent } from '../../base/api/watch.js';
-import { sendDueHandovers } from './hand-over.js';
 import { drainOf, internalsOf } from './internals-of.js';
 import type { CallOptions } from '../../base/api/call-options.js';
 import { closedError, type Wait } from '../../engine/work/drain.js';
@@ -64,7 +63,6 @@ export function limitOf(call: string, path: string, options: CallOptions, via: o
   const { signal, timeoutMs = Infinity } = options;
   if (!(typeof timeoutMs === 'number' && timeoutMs >= 0))
     throw badArguments(`Invalid timeoutMs: ${show(timeoutMs)}`, 'Pass 0 or more milliseconds');
-  sendDueHandovers(via);
   const wait = drainOf(via).wait(what);
   if ((signal ?? wait.signal) === wait.signal && timeoutMs === Infinity) return wait;
   let timeout: DOMException | undefined;

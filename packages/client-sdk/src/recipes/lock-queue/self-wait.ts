@@ -130,9 +130,14 @@ export function trackWait(session: object, path: string, permits = 1): Disposabl
   return { [dispose]: lock.wait(diagnostics, permits) };
 }
 
+/** Whether the caller runs inside a function of `withLock` for this client and path. */
+export function isInsideLock(client: object, path: string): boolean {
+  return enclosingTasks().some((task) => task.blocks?.(client, path));
+}
+
 /** @throws {@link BadArgumentsError} inside a function of `withLock` for this client and path. */
 export function refuseNestedLock(client: object, path: string): void {
-  if (enclosingTasks().some((task) => task.blocks?.(client, path)))
+  if (isInsideLock(client, path))
     throw badArguments(
       `withLock was called for ${path} inside a function that holds this lock, and would wait for itself`,
       'Call the inner function directly, or pass timeoutMs if the outer function does not await this call',

@@ -1,7 +1,6 @@
 import type { CallOptions } from '../../base/api/call-options.js';
 import type { Transaction, TransactionResult } from '../../base/api/transaction.js';
 import { isZklError, makeError, type ZklError } from '../../base/api/zkl-error.js';
-import { RECIPE_STEP } from '../../base/internal-call.js';
 import { checkArguments, checkCallOptions, checkClient, copyOptions } from '../../base/options/call-arguments.js';
 import { requirePath } from '../../base/options/path.js';
 import { badArguments, show } from '../../base/options/validate.js';
@@ -291,5 +290,5 @@ function splitTime(
 }
 
 function asStep(options: CallOptions): CallOptions {
-  return { ...RECIPE_STEP, ...copyOptions(options), timeoutMs: options.timeoutMs };
+  return { ...copyOptions(options), timeoutMs: options.timeoutMs };
 }
