@@ -129,6 +129,8 @@ it(
     await expect(withToken('x'.repeat(43)).get('/')).rejects.toMatchObject({ code: 'CREDENTIALS_REFUSED' });
 
     const client = withToken(tokenOf('ops'));
+    // A check that passes prints no notes.
+    await client.setQuota('/top/apple', { countHard: 1 });
     await expect
       .poll(() => readDataFacts(client, 10_000, {}))
       .toMatchObject({ longestWait: { path: '/top/report' }, deadlocks: [] });

@@ -9,6 +9,7 @@ import { until } from '../support/until.js';
 
 const SECRET = ['--peer-secret', 'the secret of these servers'];
 const EXISTING = ['--initial-cluster-state', 'existing'];
+const [DEBUG, INFO] = [20, 30];
 
 test('three servers that start one after another log no warning, also at their restart', async () => {
   await using cleanup = new Cleanup();
@@ -30,7 +31,7 @@ test('three servers that start one after another log no warning, also at their r
     const lines = servers.flatMap((server) => server.lines());
     // Other tests load the machine.
     const own = lines.filter(({ event }) => event !== 'event_loop_blocked');
-    expect(own.filter(({ level }) => level !== 'debug' && level !== 'info')).toEqual([]);
+    expect(own.filter(({ level }) => level !== DEBUG && level !== INFO)).toEqual([]);
     await cluster.stop(cluster.ids);
   };
   await startInTurn();

@@ -58,7 +58,7 @@ describe.concurrent('servers with data from different clusters', () => {
     await cluster.untilConverged([1, 2, 3]);
     await cluster.stop([1, 2, 3]);
     await cluster.wipe([1, 2]);
-    await cluster.serve([1, 2]);
+    await cluster.serve([1, 2], BY_MAJORITY);
     await write(cluster, '/new');
     const end = await exitOf(cluster, 3);
     expect(end).toMatchObject({ code: 'CONFIGURATION' });
