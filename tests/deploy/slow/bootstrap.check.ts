@@ -1,7 +1,7 @@
 /** Checks that the chart ends its own bootstrap. Each scene has a control plane of its own. */
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, it, onTestFailed } from 'vitest';
+import { expect, it, onTestFailed, onTestFinished } from 'vitest';
 import { Cleanup, temporaryDirectory } from '../../support/cleanup.js';
 import { PREVIOUS_RELEASE, ReleaseSource } from '../../upgrade/release-source.js';
 import type { Data } from '../pod-inputs.js';
@@ -15,7 +15,15 @@ const BEGUN = 'kubectl get configmap zkl-begun --ignore-not-found -o jsonpath={.
 
 const manual = (heading: string, language?: string) => blocksOf('kubernetes', heading, language);
 
-async function prepare(cleanup: Cleanup, images?: Data): Promise<TestKubernetes> {
+/** Runs after the hooks that the test adds later, such as the one that deletes its application. */
+function cleanupOfTest(): Cleanup {
+  const cleanup = new Cleanup();
+  onTestFinished(() => cleanup[Symbol.asyncDispose]());
+  return cleanup;
+}
+
+async function prepare(images?: Data): Promise<TestKubernetes> {
+  const cleanup = cleanupOfTest();
   const cluster = await startKubernetes(cleanup, images);
   cleanup.add(() => cluster[Symbol.asyncDispose]());
   onTestFailed(cluster.reportLogs);
@@ -30,7 +38,8 @@ async function prepare(cleanup: Cleanup, images?: Data): Promise<TestKubernetes>
 }
 
 /** Builds the programs of the previous release, and returns the directory for /opt/zkl. */
-async function previousImage(cleanup: Cleanup): Promise<string> {
+async function previousImage(): Promise<string> {
+  const cleanup = cleanupOfTest();
   const source = await ReleaseSource.of(PREVIOUS_RELEASE.commit);
   cleanup.add(() => source.remove());
   const folder = await temporaryDirectory(cleanup);
@@ -41,8 +50,7 @@ async function previousImage(cleanup: Cleanup): Promise<string> {
 }
 
 it('without --wait: one lost volume is refilled, and after the loss of all the pods wait for a restore', async () => {
-  await using cleanup = new Cleanup();
-  const cluster = await prepare(cleanup);
+  const cluster = await prepare();
   await cluster.type(`helm install ${RELEASE}`, ROLLOUT);
   expect(await cluster.type(BEGUN)).toBe('existing');
   await cluster.zkl('zkl-0', 'create /saved');
@@ -60,8 +68,7 @@ it('without --wait: one lost volume is refilled, and after the loss of all the p
 });
 
 it('helm template: the pods wait after the loss of all volumes, until the command in the notes is run', async () => {
-  await using cleanup = new Cleanup();
-  const cluster = await prepare(cleanup);
+  const cluster = await prepare();
   await cluster.type(`helm template ${RELEASE} | kubectl apply -f -`, ROLLOUT);
   await cluster.zkl('zkl-0', 'create /old');
   await cluster.loseAllVolumes();
@@ -80,8 +87,7 @@ it('helm template: the pods wait after the loss of all volumes, until the comman
 });
 
 it('previous release: the upgrade ends its bootstrap, the rollback keeps that, and a lock is held throughout', async () => {
-  await using cleanup = new Cleanup();
-  const cluster = await prepare(cleanup, { previous: await previousImage(cleanup) });
+  const cluster = await prepare({ previous: await previousImage() });
   await cluster.type(
     `git -C '${ROOT}' archive --prefix=previous/ ${PREVIOUS_RELEASE.commit}:deploy/helm/zkl | tar -x`,
     'helm install zkl ./previous -f values.yaml --set image=previous --wait',
