@@ -38,7 +38,10 @@ it('behind mapped ports each server counts once, and reports mention a lost quor
     expect([code, lines().at(-1)?.['warning']]).toEqual([0, expect.stringContaining('quorum')]);
   }
   // Only a read that needs no quorum can find that the parent was deleted too.
-  expect(await history()).toMatchObject({ code: 0, stderr: expect.stringContaining('undo /app --at') as string });
+  expect(await history()).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining('undo /app --endpoints') as string,
+  });
 });
 
 it.each([

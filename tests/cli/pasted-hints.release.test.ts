@@ -52,13 +52,14 @@ describe.skipIf(process.platform === 'win32')('a pasted hint', () => {
   /** Deletes a subtree below `top`, and restores it with the command that `history` prints. */
   async function undoByHint(shell: string, start: string, top: string, name: string, from = cwd): Promise<void> {
     await client.put(`${top}/${name}/a`, 'kept');
-    await client.deleteRecursive(`${top}/${name}`);
+    const { zxid } = await client.deleteRecursive(`${top}/${name}`);
     const variable = shell === 'pwsh' ? `$env:ZKL_ENDPOINTS='${endpoints}';` : `ZKL_ENDPOINTS=${endpoints}`;
     const path = `${top}/${name}`;
     const quoted = shell === 'pwsh' ? path.replace(/['\u2019]/g, '$&$&') : path.replaceAll("'", "'\\''");
     const printed = await run(shell, `${start.includes('prod') ? '' : variable} ${start} history '${quoted}'`, from);
     const [, hint] = /`([^`]* undo .*)`/.exec(printed) ?? expect.fail(printed);
-    await run(shell, hint!, from);
+    // Without a terminal, `undo` cannot ask which change to take back.
+    await run(shell, `${hint} --at ${zxid - 1n}`, from);
     expect((await client.get(`${path}/a`)).text()).toBe('kept');
   }
 

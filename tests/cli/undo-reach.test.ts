@@ -9,6 +9,7 @@ import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import { startServer } from '../support/cluster.js';
 import { openSession } from '../zookeeper/harness.js';
 import { numbered, type Site, siteAt, startSite } from './transfer-site.js';
+import { lastLines } from './undo/last-lines.js';
 
 const SHORT = { limits: { historyChangesMax: 1_000 } };
 const CONFIG = { '.': 'root', db: null, 'db/host': 'old' };
@@ -31,40 +32,25 @@ async function useLocks(site: Site, parent = '/locks'): Promise<void> {
   }
 }
 
-test.each([
-  { does: 'takes two items', from: ['tasks', 'tasks'], to: [] },
-  { does: 'takes from two queues', from: ['tasks', 'urgent'], to: [] },
-  { does: 'moves an item', from: ['tasks'], to: ['urgent'] },
-])('a consumer that $does in one write does not hide the last change', async ({ from, to }) => {
+test('the deletion of a TTL znode is listed, and is named with exit code 4', async () => {
   await using cleanup = new Cleanup();
   const site = await startSite(cleanup);
-  const { client } = site;
-  const root = await site.tree({ host: 'old', tasks: null, urgent: null });
-  await client.set(`${root}/host`, 'wrong');
-  const batch = client.transaction();
-  for (const queue of from) {
-    const item = await client.create(`${root}/${queue}/t-`, 'job', { sequential: true });
-    batch.delete(item.path);
-  }
-  for (const queue of to) batch.create(`${root}/${queue}/t-`, 'job', { sequential: true });
-  await batch.commit();
-  await site.run(printed((await site.run(['undo', root])).stderr));
-  expect((await client.get(`${root}/host`)).text()).toBe('old');
+  const root = await site.tree({ b: 'old' });
+  await site.client.create(`${root}/a`, 'old', { ttlMs: 600_000 });
+  await Promise.all(['a', 'b'].map((name) => site.client.delete(`${root}/${name}`)));
+  expect(await site.run(await lastLines(site, root))).toMatchObject({ code: 4, stderr: containing(`(${root}/a)`) });
 });
 
 describe('a deletion znode by znode', () => {
-  test('is taken back whole, by `undo` and by the command that `history` prints', async () => {
+  test('is one line', async () => {
     await using cleanup = new Cleanup();
     const site = await startSite(cleanup);
-    for (const ask of ['undo', 'history', 'child']) {
-      const root = await site.tree(numbered(30));
-      const before = await site.dump(root);
-      await deleteOneByOne(site, root, Object.keys(numbered(30)));
-      const { stderr } = await site.run(ask === 'child' ? ['history', `${root}/n00007`] : [ask, root]);
-      expect(stderr).toContain('31 writes from');
-      expect((await site.run(printed(stderr))).code).toBe(0);
-      expect(await site.dump(root)).toEqual(before);
-    }
+    const root = await site.tree(numbered(30));
+    const before = await site.dump(root);
+    await deleteOneByOne(site, root, Object.keys(numbered(30)));
+    expect(printed((await site.run(['history', `${root}/n00007`])).stderr)[1]).toBe(root);
+    expect((await site.run(await lastLines(site, root))).code).toBe(0);
+    expect(await site.dump(root)).toEqual(before);
   });
 
   test('whose start is forgotten ends with exit code 4', async () => {
@@ -72,66 +58,7 @@ describe('a deletion znode by znode', () => {
     const site = await startSite(cleanup, SHORT);
     const root = await site.tree(numbered(1_200));
     await deleteOneByOne(site, root, Object.keys(numbered(1_200)));
-    const { stderr } = await site.run(['history', root]);
-    expect(stderr).toContain('restores a part');
-    expect(await site.run(printed(stderr))).toMatchObject({ code: 4, stderr: containing('began before') });
-  });
-});
-
-describe('a loop over the children of a znode that stays', () => {
-  /** The script of the manual. */
-  async function undoLast(site: Site, root: string) {
-    const { lines } = await site.run(['undo', root, '--dry-run', '--json']);
-    const { at, complete } = lines().at(-1)!;
-    return { complete, ...(await site.run(['undo', root, '--at', String(at)])) };
-  }
-
-  test('is taken back whole only if it has left no child', async () => {
-    await using cleanup = new Cleanup();
-    const site = await startSite(cleanup);
-    const [root, emptied] = [await site.tree({ ...numbered(5), cfg: 'mine' }), await site.tree(numbered(5))];
-    const [before, at] = [await site.dump(emptied), await now(site)];
-    for (const parent of [root, emptied])
-      await Promise.all(Object.keys(numbered(5)).map((name) => site.client.delete(`${parent}/${name}`)));
-    expect(await undoLast(site, emptied)).toMatchObject({ code: 0, complete: true });
-    expect(await site.dump(emptied)).toEqual(before);
-    expect(await undoLast(site, root)).toMatchObject({
-      complete: false,
-      stderr: containing(`--at ${at} takes back all`),
-    });
-    expect(Object.keys(await site.dump(root)).sort()).toEqual(['.', 'cfg', 'n00004']);
-    expect((await site.run(['undo', root, '--at', at])).code).toBe(0);
-    expect(await site.dump(root)).toMatchObject(before);
-  });
-
-  test('stays if it is a cleanup, and the deletion by hand at its end is taken back', async () => {
-    await using cleanup = new Cleanup();
-    const site = await startSite(cleanup);
-    const root = await site.tree({ s: null, 's/cfg': 'mine' });
-    const before = await site.dump(root);
-    for (const round of ['a', 'b', 'c']) {
-      const paths = Object.keys(numbered(5)).map((name) => `${root}/s/${round}${name}`);
-      await Promise.all(paths.map((path) => site.client.create(path, 'old')));
-      await Promise.all(paths.map((path) => site.client.delete(path)));
-    }
-    await site.client.delete(`${root}/s/cfg`);
-    expect(await undoLast(site, root)).toMatchObject({
-      code: 0,
-      complete: true,
-      stderr: containing('recurring cleanup'),
-    });
-    expect(await site.dump(root)).toEqual(before);
-  });
-
-  test('goes back to the checkpoint of a script before its last step, with exit code 0', async () => {
-    await using cleanup = new Cleanup();
-    const site = await startSite(cleanup);
-    const root = await site.tree({ ...numbered(5), cfg: 'mine', kept: 'mine' });
-    await Promise.all(Object.keys(numbered(5)).map((name) => site.client.delete(`${root}/${name}`)));
-    const [before, at] = [await site.dump(root), await now(site)];
-    await site.client.delete(`${root}/cfg`);
-    expect(await site.run(['undo', root, '--at', at])).toMatchObject({ code: 0, stderr: containing('takes back all') });
-    expect(await site.dump(root)).toEqual(before);
+    expect(await site.run(await lastLines(site, root))).toMatchObject({ code: 4, stderr: containing('begun before') });
   });
 });
 
@@ -150,7 +77,7 @@ describe('after locks have filled the change history', () => {
     await site.client.deleteRecursive(root);
     await useLocks(site, `${root}/locks`);
     expect((await site.run(['export', root, '--at', at])).stdout).toContain('"old"');
-    expect((await site.run(printed((await site.run(['undo', root])).stderr))).code).toBe(0);
+    expect((await site.run(await lastLines(site, root))).code).toBe(0);
     expect(await site.dump(root)).toMatchObject(before);
   });
 
@@ -235,7 +162,7 @@ test('`history -R` lists the changes of a subtree with their values, and how to 
   ]);
   const { stdout, stderr } = await site.run(['history', root, '-R', '--limit', '2', '--hide-values']);
   expect([stdout.includes('"last"'), stdout]).toEqual([false, containing('the last 2 of 8 changes')]);
-  expect(stderr).toMatch(new RegExp(`--at ${hex(BigInt(since) + 2n)} .* 2 deleted`));
+  expect(stderr).toMatch(new RegExp(`2 deleted .* --at ${hex(BigInt(since) + 2n)}`));
   for (const words of [
     ['-R', '--consistency', 'local'],
     ['--since', since, '--at-least', since],

@@ -18,7 +18,7 @@ afterAll(() => cleanup[Symbol.asyncDispose]());
 
 async function lastChange(root: string): Promise<string> {
   const { lines } = await site.run(['undo', root, '--dry-run', '--json', '--hide-values']);
-  return lines().at(-1)!['at'] as string;
+  return (lines().at(-1)!['lastChanges'] as { at: string }[]).at(-1)!.at;
 }
 
 async function restartLeader(): Promise<void> {
@@ -99,7 +99,8 @@ describe.skipIf(spawnSync('script', ['--version']).status !== 0)('on a terminal'
     await site.client.set(root, 'oops');
     const { type, exited } = startOnTerminal(where === 'once' ? `undo ${root}` : '');
     // What is typed before the question must not answer it.
-    if (where === 'shell') await type(/> /, `undo ${root}\ny\n`);
+    if (where === 'shell') await type(/> /, `undo ${root}\n1\ny\n`);
+    await type(/which lines\?/, '2\n');
     await type(/"good"[^]*\[y\/N\]/, keys);
     if (where === 'shell') await type(/(undoes this|CANCELLED)[^]*> /, 'exit\n');
     const { code, screen } = await exited();
@@ -107,12 +108,12 @@ describe.skipIf(spawnSync('script', ['--version']).status !== 0)('on a terminal'
     expect((await site.client.get(root)).text()).toBe(value);
   });
 
-  test('taking back only the last deletion of a loop ends with exit code 4', async () => {
-    const root = await site.tree({ a: '1', b: '2', c: '3', kept: '4' });
-    await Promise.all(['a', 'b', 'c'].map((name) => site.client.delete(`${root}/${name}`)));
+  test.for(['\n', 'y\n', '\u0003', '\u0004'])('the choice %j writes nothing', async (keys) => {
+    const root = await site.tree({ '.': 'good' });
+    await site.client.set(root, 'oops');
     const { type, exited } = startOnTerminal(`undo ${root}`);
-    await type(/takes back all[^]*\[y\/N\]/, 'y\n');
-    expect((await exited()).code).toBe(4);
-    expect(Object.keys(await site.dump(root)).sort()).toEqual(['.', 'c', 'kept']);
+    await type(/which lines\?/, keys);
+    expect((await exited()).code).not.toBe(0);
+    expect((await site.client.get(root)).text()).toBe('oops');
   });
 });

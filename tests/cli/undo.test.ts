@@ -9,6 +9,7 @@ import { Cleanup } from '../support/cleanup.js';
 import { until } from '../support/until.js';
 import { openSession } from '../zookeeper/harness.js';
 import { numbered, type Site, startSite } from './transfer-site.js';
+import { lastLines } from './undo/last-lines.js';
 
 const cleanup = new Cleanup();
 let site: Site;
@@ -22,12 +23,7 @@ const printed = (output: string, name = 'undo') =>
   splitWords(new RegExp(`\`zkl (${name} [^\`]+)\``).exec(output)![1]!).words.map((word) => word.text);
 const fileOf = (words: readonly string[]): string => words[words.indexOf('--from-file') + 1]!;
 
-/** Follows the advice that `undo` without --at gives to a script. */
-async function undoLast(root: string, at = site) {
-  const refused = await at.run(['undo', root]);
-  expect(refused).toMatchObject({ code: 2, stderr: expect.stringContaining('requires --at') as unknown });
-  return at.run(printed(refused.stderr));
-}
+const undoLast = async (root: string, at = site) => at.run(await lastLines(at, root));
 
 async function backup() {
   const file = join(site.directory, `${await now()}.zklb`);
@@ -45,7 +41,7 @@ describe('the data of an application', () => {
     await site.client.set(`${root}/db/host`, 'new');
     const before = await site.dump(root);
     await site.client.deleteRecursive(root);
-    const undone = await site.run(printed((await site.run(['history', `${root}/db/host`])).stderr));
+    const undone = await undoLast(printed((await site.run(['history', `${root}/db/host`])).stderr)[1]!);
     expect(undone.code).toBe(0);
     expect(await site.dump(root)).toEqual(before);
     expect((await site.run(printed(undone.stderr))).code).toBe(0);
@@ -60,7 +56,7 @@ describe('the data of an application', () => {
     expect(await site.dump(root)).toMatchObject({ ...CONFIG, 'once/job/done/slot': expect.any(String) as unknown });
   });
 
-  test('returns after an `apply --prune` of several transactions, which is one change', async () => {
+  test('returns after an `apply --prune` of several transactions, which is one line', async () => {
     const root = await site.tree({ ...CONFIG, ...numbered(1_200) });
     const before = await site.dump(root);
     const applied = await site.run(['apply', await site.files({ flags: 'off', extra: 'x' }), root, '--prune']);
@@ -168,7 +164,7 @@ describe('the data of an application', () => {
     const root = await site.tree(CONFIG);
     const at = await now();
     await site.client.set(`${root}/flags`, 'off');
-    expect((await site.run(['undo', root, '--dry-run', '--json'])).lines()).toMatchObject([
+    expect((await site.run(['undo', root, '--at', at, '--dry-run', '--json'])).lines()).toMatchObject([
       { change: 'update', path: `${root}/flags` },
       { command: 'undo', at, dryRun: true, updated: 1, notRestored: [] },
     ]);
@@ -213,21 +209,18 @@ describe('the data of an application', () => {
 });
 
 describe('the last lines before the question', () => {
-  async function lastLines(words: readonly string[]) {
+  async function question(words: readonly string[]) {
     const { stderr } = await site.run(['undo', ...words], { ask: () => Promise.resolve('n') });
     return stderr.split('to delete').at(-1)!;
   }
 
-  test('name the cluster, the time and the source, and mark an earlier undo', async () => {
-    const root = await site.tree(CONFIG);
+  test('name the cluster, the time and the source', async () => {
+    const [root, at] = [await site.tree(CONFIG), await now()];
     await site.client.deleteRecursive(root);
-    const first = await lastLines([root]);
+    const first = await question([root, '--at', at]);
     expect(first).toMatch(
       new RegExp(`${root} on the cluster .*${site.endpoint}\n.* before \\d{4}-.*\n.*change history`),
     );
-    expect(first).not.toContain('EARLIER UNDO');
-    await undoLast(root);
-    expect(await lastLines([root])).toContain('EARLIER UNDO');
   });
 
   test('say that a backup is of another cluster', async () => {
@@ -236,8 +229,8 @@ describe('the last lines before the question', () => {
     await other.client.put(root, 'staging');
     await other.run(['backup', 'save', foreign]);
     await site.client.set(root, 'oops');
-    expect(await lastLines([root, '--from', foreign])).toMatch(/state at \d{4}-.*\n.*staging.zklb.*ANOTHER CLUSTER/);
-    expect(await lastLines([root, '--from', own])).not.toContain('ANOTHER');
+    expect(await question([root, '--from', foreign])).toMatch(/state at \d{4}-.*\n.*staging.zklb.*ANOTHER CLUSTER/);
+    expect(await question([root, '--from', own])).not.toContain('ANOTHER');
   });
 });
 
@@ -263,10 +256,10 @@ describe('a change during the command', () => {
   ] as const)(
     'with the answer %s and a write to %s at the question, nothing is written',
     async ([answer, name, code]) => {
-      const root = await site.tree(CONFIG);
+      const [root, at] = [await site.tree(CONFIG), await now()];
       await site.client.transaction().set(`${root}/flags`, 'off').set(root, 'oops').commit();
       const ask = async () => (name && (await site.client.put(`${root}/${name}`, 'theirs')), answer);
-      const result = await site.run(['undo', root], { ask });
+      const result = await site.run(['undo', root, '--at', at], { ask });
       expect(result).toMatchObject({
         code: 1,
         stdout: expect.stringContaining('+"on"') as unknown,
@@ -281,7 +274,7 @@ describe('a change during the command', () => {
     await site.client.set(`${root}/flags`, 'off');
     await using session = await site.client.session();
     const ask = async () => (await new Lock(session, `${root}/locks/a`).acquire(), 'yes');
-    expect((await site.run(['undo', root], { ask })).code).toBe(0);
+    expect((await site.run(await lastLines(site, root), { ask })).code).toBe(0);
     expect(await text(`${root}/flags`)).toBe('on');
   });
 });
@@ -313,7 +306,7 @@ describe('fencing tokens', () => {
     await fenced(`${root}/progress`, '1');
     const ask = async () => (await fenced(`${root}/progress`, '2'), 'y');
     const beforeCommit = () => fenced(`${root}/progress`, '3');
-    expect((await site.run(['undo', root], { ask, beforeCommit })).code).toBe(0);
+    expect((await site.run(await lastLines(site, root), { ask, beforeCommit })).code).toBe(0);
     expect(await site.dump(root)).toMatchObject({ ...CONFIG, progress: '3' });
   });
 
@@ -324,7 +317,7 @@ describe('fencing tokens', () => {
     await fenced(`${root}/r`, 'c');
     const { path: last } = await site.client.create(`${root}/r/s-`, null, { sequential: true });
     await site.client.deleteRecursive(root);
-    const refused = await site.run(['undo', root]);
+    const words = await lastLines(site, root);
     let checks = 0;
     const beforeCommit = async () => {
       if (!(await site.client.exists(`${root}/r`))) return;
@@ -333,7 +326,7 @@ describe('fencing tokens', () => {
       expect(path > last).toBe(true);
       checks += 1;
     };
-    expect((await site.run(printed(refused.stderr), { beforeCommit })).code).toBe(0);
+    expect((await site.run(words, { beforeCommit })).code).toBe(0);
     expect(checks).toBeGreaterThan(0);
   });
 });

@@ -58,6 +58,17 @@ async function authorSince(site: Site, root: string, since: string): Promise<str
   return [...authors][0];
 }
 
+/** The lines of a client after a zxid, as a user chooses them. Undefined if the list has none. */
+async function listedRange(site: Site, root: string, by: string, since: string): Promise<string[] | undefined> {
+  const result = (await site.run(['history', root, '-R', '--since', since, '--limit', '1000', '--json']))
+    .lines()
+    .at(-1)!;
+  const lines = (result['lastChanges'] as { at: string; to: string; authors: string[] }[]).filter(
+    ({ authors }) => authors[0] === by,
+  );
+  return lines[0] && ['--at', lines[0].at, '--to', lines.at(-1)!.to];
+}
+
 /** The recipes use the site's client and `session`. */
 interface Clients {
   readonly session: Session;
@@ -120,7 +131,8 @@ export async function runSeed(site: Site, clients: Clients, seed: number): Promi
   await work(stepsAfter, ignoreRefusal);
 
   const present = await readPlain();
-  const words = [root, '--at', at, ...(backup === undefined ? [] : ['--from', backup]), ...(by ? ['--by', by] : [])];
+  const range = (by && (await listedRange(site, root, by, beforeAt))) || ['--at', at];
+  const words = [root, ...range, ...(backup === undefined ? [] : ['--from', backup]), ...(by ? ['--by', by] : [])];
   story.push(words.join(' '));
   const named = await undo(site, words, by === undefined ? {} : { beforeCommit: () => service.beat() });
   try {

@@ -7,11 +7,14 @@ export function canConfirm({ shell, output }: Context): boolean {
   return !output.json && (shell?.isInteractive ?? (process.stdin.isTTY && process.stderr.isTTY));
 }
 
+/** Asks a question. The answer is empty after Ctrl-D. */
+export async function askLine({ shell, signal }: Context, prompt: string): Promise<string> {
+  return (await (shell ? shell.ask(prompt) : ask(prompt, signal)))?.trim() ?? '';
+}
+
 /** Asks a question. @throws CommandError CANCELLED unless the answer is yes. */
-export async function confirm({ shell, signal }: Context, question: string): Promise<void> {
-  const prompt = `${question} [y/N] `;
-  const answer = await (shell ? shell.ask(prompt) : ask(prompt, signal));
-  if (/^y(es)?$/i.test(answer?.trim() ?? '')) return;
+export async function confirm(context: Context, question: string): Promise<void> {
+  if (/^y(es)?$/i.test(await askLine(context, `${question} [y/N] `))) return;
   throw new CommandError('CANCELLED', 'the answer was not yes', undefined, { effect: NO_EFFECT });
 }
 

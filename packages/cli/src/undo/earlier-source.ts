@@ -5,8 +5,7 @@ import { refused } from '../transfer/errors.js';
 import { type GivenMoment, requirePast, toBigint } from '../transfer/moment.js';
 import { readSubtree, Source } from '../transfer/read-source.js';
 import { spooled } from '../transfer/spool.js';
-import { earlierZxid, reaches } from './earlier-state.js';
-import { partialNote } from './doubts.js';
+import { earlierZxid, partialNote, reaches } from './earlier-state.js';
 import { RecentChanges } from './recent-changes.js';
 
 /**

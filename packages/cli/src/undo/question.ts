@@ -5,6 +5,7 @@ import { callOptions, type Context } from '../framework/context.js';
 import { showName } from '../output/bytes.js';
 import { countOf } from '../output/stat.js';
 import type { RecentChanges } from './recent-changes.js';
+import { isSelected } from './selection.js';
 import type { EarlierTree } from './target.js';
 
 /** The cluster that `undo` writes to. */
@@ -31,24 +32,20 @@ export async function readClusterName(context: Context): Promise<ClusterName> {
 /** @param backup - Undefined if the earlier state is from the change history. */
 export function describeUndo(
   cluster: ClusterName,
-  { root, zxid, isForeign, by }: EarlierTree,
+  { root, zxid, isForeign, only }: EarlierTree,
   recent: RecentChanges,
   backup: { readonly from: string; readonly timeMs: number } | undefined,
 ): string[] {
-  const { listing, znodes } = recent;
-  const undone = listing.changes.filter((change) => change.zxid > zxid && by?.has(change.author) !== false);
-  const first = undone.find((change) => !znodes.isRoutine(change));
-  const next = first ?? undone[0];
-  const timeMs = backup?.timeMs ?? next?.timeMs ?? 0;
+  const undone = recent.lines.flatMap(({ changes }) =>
+    changes.filter((each) => isSelected(only ?? { at: zxid }, each)),
+  );
+  const timeMs = backup?.timeMs ?? undone[0]?.timeMs ?? 0;
   const time = timeMs === 0 ? '' : `${backup ? 'at' : 'before'} ${new Date(timeMs).toISOString()}, `;
   const origin = isForeign ? ', which is of ANOTHER CLUSTER, or from before a restore' : '';
-  const only = by === undefined ? '' : `, but only for the writes of ${countOf(by.size, 'client', 'clients')}`;
-  const lines = [
+  const writes = countOf(new Set(undone.map((each) => each.zxid)).size, 'write', 'writes');
+  return [
     `${root} on ${cluster.text}`,
-    `goes back to its state ${time}at zxid ${formatZxid(zxid)}${only}`,
+    only ? `loses ${writes}, and keeps all others` : `goes back to its state ${time}at zxid ${formatZxid(zxid)}`,
     `from ${backup ? backup.from + origin : "the servers' change history, which lacks changes of quotas and ACLs"}`,
-  ];
-  if (backup === undefined && first !== undefined && znodes.isUndo(first))
-    lines.push('That change restored earlier values. If it was an EARLIER UNDO, taking it back repeats the mistake.');
-  return lines.map(showName);
+  ].map(showName);
 }

@@ -3,9 +3,8 @@ import { type ChangeListing, isJobChild, listChanges } from '@zkl/client-sdk/int
 import { callOptions, type Context } from '../framework/context.js';
 import { type Entry, nameOf, parentOf, toAbsolute } from '../transfer/entry.js';
 import type { Snapshot } from '../transfer/snapshot.js';
+import { type Line, linesOf } from './change-list.js';
 import type { LoggedChanges } from './logged-changes.js';
-import { operationsOf } from './operations.js';
-import { type Timeline, timelineOf } from './timeline.js';
 import { ZnodeChanges } from './znode-changes.js';
 
 /** The changes that led to the present state of a subtree, as far as the servers remember them. */
@@ -13,7 +12,7 @@ export class RecentChanges {
   readonly znodes: ZnodeChanges;
   readonly listing: ChangeListing;
   readonly #root: string;
-  #timeline: Timeline | undefined;
+  #lines: readonly Line[] | undefined;
 
   constructor(present: Snapshot, listing: ChangeListing) {
     this.listing = listing;
@@ -61,11 +60,7 @@ export class RecentChanges {
     }
   }
 
-  get timeline(): Timeline {
-    const { listing, znodes } = this;
-    return (this.#timeline ??= timelineOf(
-      listing.changes,
-      operationsOf(this.#root, listing, znodes.isRoutine.bind(znodes), znodes.hasChildren.bind(znodes)),
-    ));
+  get lines(): readonly Line[] {
+    return (this.#lines ??= linesOf(this.#root, this.listing, this.znodes));
   }
 }

@@ -17,7 +17,7 @@ const LOSSES = {
     `Not restored: ${what}, created after the earlier state. The numbers of sequential children start again there.`,
   blocked: (what) => `Not restored: ${what}, whose path is now an ephemeral znode, or whose parent cannot return.`,
   overwritten: (what) =>
-    `Not taken back: ${what}, which another client has written since, or given a child. \`history <path>\` shows the values, so that you can set the right one. Without --by, \`undo\` takes back the other clients too.`,
+    `Not taken back: ${what}, which a later write has changed, or given a child. Take that write back too, or set the right value: \`history <path>\` shows the values.`,
   ttl: (what) => `A client has created ${what} again, and so added or removed a TTL. Only a new znode can change that.`,
   quota: (what) =>
     `Not restored: the quota of ${what}. Use \`quota set\`. Only a backup has the limits, which \`undo --from\` shows here.`,

@@ -8,9 +8,9 @@ import { forEachItem, toAbsolute } from '../transfer/entry.js';
 import { isWrite, plan, type Step } from '../transfer/plan.js';
 import { readSubtree } from '../transfer/read-source.js';
 import { changed } from '../transfer/write-changes.js';
-import { requireAuthors } from './by-author.js';
 import type { LoggedChanges } from './logged-changes.js';
 import { RecentChanges } from './recent-changes.js';
+import { requireChanges } from './selection.js';
 import { type EarlierTree, targetOf } from './target.js';
 import { undoSteps } from './undo-steps.js';
 
@@ -28,7 +28,7 @@ export async function requireSameWrites(
   using later = await readSubtree(context, past.root, { withAttributes: true, withZxids: past.isBackup });
   const isEnough = (listing: ChangeListing): boolean => listing.rememberedAfter <= past.zxid;
   const recent = await RecentChanges.read(context, later, isEnough, log);
-  if (past.by !== undefined) requireAuthors(recent.listing, past.zxid);
+  if (past.only !== undefined) requireChanges(recent.listing, past.only);
   using target = await targetOf(past, later, recent);
   const unseen = new Map<string, Step>();
   for (const step of shown) if (isChange(step)) unseen.set(step.path, step);

@@ -12,67 +12,91 @@ import { pathInBackup, readBackupSubtree } from '../transfer/read-backup.js';
 import { readSubtree, requirePath } from '../transfer/read-source.js';
 import { EXIT_DIFFERENT } from '../transfer/run-plan.js';
 import type { TransferOptions } from '../transfer/transfer-options.js';
-import { parseAuthors, requireAuthors, requireWrites } from './by-author.js';
-import { chooseMoment, reaches, requireFile } from './earlier-state.js';
+import { showLastChanges } from './change-list.js';
+import { chooseChanges } from './choose-changes.js';
+import { earlierZxid, reaches, requireFile, unknownParts } from './earlier-state.js';
 import { LoggedChanges } from './logged-changes.js';
 import { describeUndo, readClusterName } from './question.js';
 import { RecentChanges } from './recent-changes.js';
+import { isRevert, isSelected, optionsOf, parseAuthors, requireChanges, requireWrites, undoLine } from './selection.js';
 import { type EarlierTree, targetOf } from './target.js';
 import { writeUndo } from './write-undo.js';
 
 /** The options of `undo`. */
 export interface UndoOptions extends Pick<TransferOptions, 'dryRun' | 'hideValues' | 'dropAcls'> {
   readonly at?: string | undefined;
+  readonly to?: string | undefined;
+  readonly limit?: number | undefined;
   readonly from?: string | undefined;
   readonly by?: string | undefined;
 }
 
-/** Brings a subtree back to an earlier state. @returns The exit code. */
+/** Takes back the writes that the options name, or that are chosen. @returns The exit code. */
 export async function runUndo(context: Context, root: string, options: UndoOptions): Promise<number> {
+  requirePath(root);
+  if (options.at === undefined && isRevert(options))
+    throw new UsageError(
+      `${options.by === undefined ? '--to' : '--by'} requires --at; nothing was changed`,
+      'Copy the options of a line in `history <path> -R`.',
+    );
+  if (options.at !== undefined || options.from !== undefined) return takeBack(context, root, options);
+  const chosen = await chooseChanges(context, root, options);
+  if (chosen === undefined) return 0;
+  const by = chosen.by && [...chosen.by].map(hexZxid).join();
+  return takeBack(context, root, { ...options, at: hexZxid(chosen.at), to: hexZxid(chosen.to!), by });
+}
+
+async function takeBack(context: Context, root: string, options: UndoOptions): Promise<number> {
   const beganMs = performance.now();
   const { output } = context;
   const { from, dryRun } = options;
   const fromWords = from === undefined ? [] : ['--from', from];
   const by = options.by === undefined ? undefined : parseAuthors(options.by);
-  const kept = [...(by ? ['--by', options.by!] : []), ...fromWords, ...(options.dropAcls ? ['--drop-acls'] : [])];
-  requirePath(root);
+  const kept = [...fromWords, ...(options.dropAcls ? ['--drop-acls'] : [])];
   const until = options.at === undefined ? undefined : parseMoment('--at', options.at);
-  if (by !== undefined && until === undefined)
-    throw new UsageError(
-      '--by requires --at; nothing was changed',
-      'Take both from one line of the list in `history <path> -R`.',
-    );
+  const end = options.to === undefined ? undefined : parseMoment('--to', options.to);
   if (from !== undefined && until === undefined) await requireFile(context, root, from);
   if (from === undefined) await requirePast(context, root, until);
+  await requirePast(context, root, end);
   // Loading a backup takes long, so it comes before the present state is read.
   const backup = from === undefined ? undefined : await readBackupSubtree(from, pathInBackup(context, root), until);
-  const hasLog = by !== undefined && backup !== undefined && (await stat(from!)).isDirectory();
+  const hasLog = isRevert(options) && backup !== undefined && (await stat(from!)).isDirectory();
   const log = hasLog ? await LoggedChanges.read(context, root, from!, backup.zxid) : undefined;
   using present = await readSubtree(context, root, { withAttributes: true, withZxids: backup !== undefined });
   const isEnough = (listing: ChangeListing): boolean =>
-    backup ? listing.rememberedAfter <= backup.zxid : until !== undefined && reaches(listing, until);
+    backup ? listing.rememberedAfter <= backup.zxid : reaches(listing, until!);
   const recent = await RecentChanges.read(context, present, isEnough, log);
   const cluster = backup || canConfirm(context) ? await readClusterName(context) : undefined;
   const isForeign = !!backup?.clusterUuid && !!cluster?.uuid && backup.clusterUuid !== cluster.uuid;
-  if (isForeign && by !== undefined)
+  if (isForeign && isRevert(options))
     throw new UsageError(
       `${from} is of another cluster, or from before a restore; nothing was changed`,
-      'Leave out --by.',
+      'Leave out --to and --by.',
     );
-  const origin = isForeign ? 'foreign' : backup ? 'backup' : 'history';
-  const { at, doubts } = chooseMoment(context, recent, { present, until, backup, origin, by, dryRun, kept });
-  if (by !== undefined) requireWrites(requireAuthors(recent.listing, at), at, by);
+  const at = backup?.zxid ?? earlierZxid(root, recent, until!, present.zxid);
+  if (until === undefined && dryRun !== true && !canConfirm(context))
+    throw new UsageError(
+      'without a terminal to ask on, undo requires --at; nothing was changed',
+      `Review the differences with --dry-run, then run ${undoLine(context, root, { at }, ...kept)}.`,
+    );
+  const selection = { at, to: end && earlierZxid(root, recent, end, present.zxid), by };
+  const only = isRevert(selection) ? selection : undefined;
+  if (only !== undefined) requireWrites(requireChanges(recent.listing, only), only);
+  // People paste the zxid of the mistake itself, which is the state after it.
+  if (!recent.lines.some(({ changes }) => isSelected({ at }, changes.at(-1)!)))
+    showLastChanges(context, recent, { limit: options.limit });
+  const unknown = isForeign ? [] : unknownParts(recent, at, backup !== undefined);
   const past: EarlierTree = {
     root,
     zxid: at,
     entries: () => backup ?? recent.rewind(present, at),
     isBackup: backup !== undefined,
     isForeign,
-    by,
+    only,
   };
   output.note(
-    by
-      ? `taking back the writes of client ${options.by} to ${showName(root)} after zxid ${formatZxid(at)}`
+    only
+      ? `taking back the writes to ${showName(root)} with ${optionsOf(only).join(' ')}`
       : `going back to ${showName(root)} at zxid ${formatZxid(at)}`,
   );
   using target = await targetOf(past, present, recent);
@@ -83,11 +107,10 @@ export async function runUndo(context: Context, root: string, options: UndoOptio
   const isPartial = target.notRestored.length > 0;
   const source = commandLine(context, ['export', root, '--at', hexZxid(at), ...fromWords]);
   const whereToLook = `Not everything is back. --json lists these znodes, ${source} has their earlier values, and \`history <path>\` their later ones.`;
-  const notes = [...(backup?.notes ?? []), ...target.notes, ...(isPartial ? [whereToLook] : []), ...doubts.notes];
+  const notes = [...(backup?.notes ?? []), ...target.notes, ...(isPartial ? [whereToLook] : []), ...unknown];
   const describe = (): string[] => describeUndo(cluster!, past, recent, backup && { ...backup, from: from! });
-  const isComplete = !isPartial && !doubts.isIncomplete;
-  const isDefault = until === undefined && backup === undefined;
-  const undo = { past, isDefault, present, recent, log, target, notes, isComplete, describe, options, kept, beganMs };
+  const isComplete = !isPartial && unknown.length === 0;
+  const undo = { past, present, recent, log, target, notes, isComplete, describe, options, kept, beganMs };
   const code = await writeUndo(context, undo);
   return isComplete || dryRun === true ? code : EXIT_DIFFERENT;
 }

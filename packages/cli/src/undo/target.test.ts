@@ -114,7 +114,14 @@ class Story {
       rememberedAfter: this.#rememberedAfter,
       partialThrough,
     } as Partial<ChangeListing>;
-    const past = { root: '/r', zxid: this.#at, entries: () => this.#past, isBackup, isForeign: false, by };
+    const past = {
+      root: '/r',
+      zxid: this.#at,
+      entries: () => this.#past,
+      isBackup,
+      isForeign: false,
+      only: by && { at: this.#at, by },
+    };
     using target = await targetOf(past, present, { listing: listing as ChangeListing, znodes });
     return {
       values: Object.fromEntries([...target].filter(textOf).map((each) => [each.path, textOf(each)])),
@@ -434,13 +441,13 @@ describe('a job', () => {
 });
 
 describe('a TTL znode', () => {
-  test('is set as a routine, unless the user names it and the value changes', () => {
+  test('is set as a routine, unless the value changes', () => {
     const routine = (path: string): boolean[] => {
       const story = new Story().put(path, 'a', TTL).put(path, 'a').put(path, 'b').put(path, 'b');
       const { znodes } = story.read();
       return story.changes.slice(-3).map((change) => znodes.isRoutine(change));
     };
-    expect(routine('/t')).toEqual([true, true, true]);
+    expect(routine('/t')).toEqual([true, false, true]);
     expect(routine('')).toEqual([true, false, true]);
   });
 
@@ -576,24 +583,6 @@ test('guarded znodes are written first, each in one transaction with its guards'
     '/r/a 0',
     '/r/x/child 0',
   ]);
-});
-
-test('a znode has children only while they exist', () => {
-  const { znodes } = new Story().put('/a/x', '').put('/b/x', '').remove('/b/x').read();
-  expect([znodes.hasChildren('/r/a'), znodes.hasChildren('/r/b')]).toEqual([true, false]);
-});
-
-test('a write that brings back earlier values looks like an undo', () => {
-  const story = new Story().put('/a', 'good').put('/a', 'oops').put('/a', 'good').remove('/a').put('/a', 'good');
-  const { znodes } = story.read();
-  expect(story.changes.slice(1).map((change) => znodes.isUndo(change))).toEqual([false, false, true, false, true]);
-});
-
-test('a counter that repeats its steps does not look like an undo', () => {
-  const story = new Story();
-  for (const count of ['1', '2', '3', '1', '2', '3']) story.put('/n', count);
-  const { znodes } = story.read();
-  expect(story.changes.slice(-3).map((change) => znodes.isUndo(change))).toEqual([true, false, false]);
 });
 
 test.each(['release', 'set'])('a lease of a backup stays, and is named, if only its %s is forgotten', async (what) => {

@@ -5,10 +5,11 @@ import { pairs } from '../transfer/plan.js';
 import { findSkippedSequences } from '../transfer/sequences.js';
 import type { Snapshot } from '../transfer/snapshot.js';
 import { type Spool, spooled } from '../transfer/spool.js';
-import { revert, type Reverted } from './by-author.js';
 import { type Change, type Circumstances, decide, type Decision, type Versions } from './decide.js';
 import type { RecentChanges } from './recent-changes.js';
 import { type Remark, Remarks } from './remarks.js';
+import { revert, type Reverted } from './revert.js';
+import type { Selection } from './selection.js';
 import type { ZnodeChanges } from './znode-changes.js';
 
 /** The state that `undo` goes back to. */
@@ -20,8 +21,8 @@ export interface EarlierTree {
   readonly isBackup: boolean;
   /** It is from another cluster, so no listed change has led from it to the present. */
   readonly isForeign: boolean;
-  /** With `--by`: only the writes of these authors are taken back. */
-  readonly by?: ReadonlySet<bigint> | undefined;
+  /** With `--to` or `--by`: only these writes are taken back. */
+  readonly only?: Selection | undefined;
 }
 
 /** The subtree that `undo` writes, and how it differs from the earlier state. */
@@ -39,7 +40,7 @@ interface Ancestor extends Decision {
   readonly path: string;
   /** If `undo` replaces its value: the zxid of its last change. */
   readonly wrongSince?: bigint | undefined;
-  /** With `--by`: it exists, and is to be deleted. */
+  /** In a revert: it exists, and is to be deleted. */
   readonly isUnwanted?: boolean;
   isAdded?: boolean;
 }
@@ -109,7 +110,7 @@ class Builder {
   hasZnodes = false;
   readonly #root: string;
   readonly #pastZxid: bigint;
-  readonly #by: EarlierTree['by'];
+  readonly #only: EarlierTree['only'];
   readonly #znodes: ZnodeChanges;
   readonly #circumstances: Circumstances;
   /** The servers forget the changes of TTL znodes earlier than others. */
@@ -123,7 +124,7 @@ class Builder {
   readonly #counters: { readonly znode: Ancestor; readonly remark: Remark }[] = [];
 
   constructor(
-    { zxid: pastZxid, by }: EarlierTree,
+    { zxid: pastZxid, only }: EarlierTree,
     present: Snapshot,
     znodes: ZnodeChanges,
     gap: Circumstances['gap'],
@@ -131,7 +132,7 @@ class Builder {
   ) {
     this.#root = present.root;
     this.#pastZxid = pastZxid;
-    this.#by = by;
+    this.#only = only;
     this.#znodes = znodes;
     this.#circumstances = { presentZxid: present.zxid, gap, attributionOf: znodes.attributionsAfter(pastZxid) };
     this.#ttlCircumstances = { ...this.#circumstances, gap: gap ?? ttlGap };
@@ -180,7 +181,7 @@ class Builder {
       this.remarks.add('ttl', path);
     if (parent === undefined && recipes.isRootRewound && (this.#circumstances.gap || changes.some(isFencedSet)))
       this.remarks.add('fencedRoot', path);
-    const isUnwanted = this.#by !== undefined && isOptional && now !== undefined && !isBareContainer(now);
+    const isUnwanted = this.#only !== undefined && isOptional && now !== undefined && !isBareContainer(now);
     const written = entry && toWritten(entry, versions, this.#pastZxid);
     this.#open.push({ path: relative, entry: written, wrongSince: isReplaced ? lastZxid : undefined, isUnwanted });
     if (written !== undefined && !isOptional) this.#addAncestors(spool);
@@ -206,7 +207,7 @@ class Builder {
   #decide(versions: Versions): Reverted {
     const policy = this.#znodes.recipes.policyOf(versions.path);
     const circumstances = versions.past?.ttlMs === undefined ? this.#circumstances : this.#ttlCircumstances;
-    if (this.#by !== undefined) return revert(this.#by, policy, versions, circumstances);
+    if (this.#only !== undefined) return revert(this.#only, policy, versions, circumstances);
     return { decision: decide(policy, versions, circumstances), versions };
   }
 

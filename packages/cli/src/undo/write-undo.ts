@@ -1,31 +1,30 @@
+import { listChanges } from '@zkl/client-sdk/internal';
 import { hexZxid } from '../base/zxid.js';
+import { commandLine } from '../framework/command-line.js';
 import { canConfirm, confirm } from '../framework/confirm.js';
-import type { Context } from '../framework/context.js';
+import { callOptions, type Context } from '../framework/context.js';
 import { CommandError, EXIT_UNKNOWN } from '../output/explain-error.js';
 import { runPlan } from '../transfer/run-plan.js';
 import type { Snapshot } from '../transfer/snapshot.js';
 import type { TransferOptions } from '../transfer/transfer-options.js';
 import { lastChangesOf } from './change-list.js';
 import type { LoggedChanges } from './logged-changes.js';
-import { authorAt, OtherClients, revertHint } from './other-clients.js';
 import type { RecentChanges } from './recent-changes.js';
 import { requireRestored, requireSameWrites } from './require-writes.js';
 import { RescueFile } from './rescue-file.js';
+import { type Selection, undoLine } from './selection.js';
 import type { EarlierTree, Target } from './target.js';
-import { undoLine } from './undo-line.js';
 import { undoSteps } from './undo-steps.js';
 
 /** An `undo` that has been decided. */
 export interface Undo {
   readonly past: EarlierTree;
-  /** The user has not chosen the earlier state. */
-  readonly isDefault: boolean;
   readonly present: Snapshot;
   readonly recent: RecentChanges;
   readonly log: LoggedChanges | undefined;
   readonly target: Target;
   readonly notes: readonly string[];
-  /** False if a part of the mistake stays, or probably does. */
+  /** False if a selected write is not taken back, or may not be. */
   readonly isComplete: boolean;
   /** Returns the last lines before the question. */
   readonly describe: () => readonly string[];
@@ -42,11 +41,10 @@ export async function writeUndo(context: Context, undo: Undo): Promise<number> {
   const { root, zxid: at } = past;
   const { recipes } = recent.znodes;
   const steps = undoSteps(target, present, recipes);
-  const again = undoLine(context, root, at, ...kept);
+  const selection = past.only ?? { at };
+  const again = undoLine(context, root, selection, ...kept);
   const rescue = new RescueFile(context, root, steps, recipes);
-  const others = new OtherClients(past, recent);
-  let isWritten = false;
-  let undoBy: string | undefined;
+  let reversal: Selection | undefined;
   try {
     const code = await runPlan(context, {
       result: {
@@ -58,14 +56,13 @@ export async function writeUndo(context: Context, undo: Undo): Promise<number> {
         complete: undo.isComplete,
         lastChanges: output.json ? lastChangesOf(recent) : [],
       },
-      details: () => ({ undoBy: undoBy ?? null }),
+      details: () => ({ undoBy: [...(reversal?.by ?? [])].map(hexZxid)[0] ?? null }),
       destination: present,
       options,
       beganMs,
       steps,
       unchangedText: undo.notes.length > 0 ? 'unchanged, but see the notes' : undefined,
-      inspect: (step) => others.inspect(step),
-      review: () => Promise.resolve([...others.notes(), ...undo.notes]),
+      review: () => Promise.resolve(undo.notes),
       confirm: canConfirm(context)
         ? async () => {
             for (const line of undo.describe()) output.note(line);
@@ -79,27 +76,32 @@ export async function writeUndo(context: Context, undo: Undo): Promise<number> {
       },
       onCommitted: (writes) => (rescue.committed += writes),
       verify: async (zxid) => {
-        isWritten = true;
-        // With --by, others may write anywhere, and each transaction has guarded its own znodes.
-        if (past.by !== undefined) undoBy = await authorAt(context, root, zxid);
-        else await requireRestored(context, past, recent, { since: present.zxid, written: zxid });
+        // In a revert, others may write anywhere, and each transaction has guarded its own znodes.
+        if (past.only === undefined)
+          await requireRestored(context, past, recent, { since: present.zxid, written: zxid });
+        reversal = { at: present.zxid, ...(past.only && { to: zxid, by: await authorAt(context, root, zxid) }) };
       },
       get resumeHint(): string {
         return `Run ${again} to finish.${rescue.hint}`;
       },
       changedHint: () =>
-        past.by === undefined
-          ? `Stop the client that writes there, or undo a smaller subtree. Then review the differences with ${undoLine(context, root, at, ...kept, '--dry-run')}.${rescue.hint}`
-          : `Run ${again} again. It leaves what other clients have written.${rescue.hint}`,
+        past.only === undefined
+          ? `Other clients write there. To leave their writes, run ${commandLine(context, ['undo', root])} and choose the lines of the mistake.${rescue.hint}`
+          : `Run ${again} again. It leaves all other writes.${rescue.hint}`,
     });
     await rescue.remove();
-    if (isWritten)
-      output.note(`${undoLine(context, root, present.zxid, ...(undoBy ? ['--by', undoBy] : []))} undoes this`);
+    if (reversal !== undefined) output.note(`${undoLine(context, root, reversal)} undoes this`);
     return code;
   } catch (error) {
     await (error instanceof CommandError && error.exitCode === EXIT_UNKNOWN ? rescue.trim() : rescue.remove());
-    if (!(error instanceof CommandError) || error.code !== 'CHANGED') throw error;
-    const hint = await revertHint(context, undo);
-    throw hint === undefined ? error : new CommandError(error.code, error.message, hint + rescue.hint, error);
+    throw error;
   }
+}
+
+/** The author of this command's own write. A failure here must not hide the result. */
+async function authorAt(context: Context, root: string, zxid: bigint): Promise<Selection['by']> {
+  const client = await context.connection.client();
+  const listed = listChanges(client, root, zxid, () => true, callOptions(context));
+  const own = (await listed.catch(() => undefined))?.changes.at(-1);
+  return own?.zxid === zxid && own.author !== 0n ? new Set([own.author]) : undefined;
 }

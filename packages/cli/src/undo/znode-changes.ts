@@ -6,19 +6,13 @@ import { RecipeZnodes } from './recipe-znodes.js';
 
 type Draft = { -readonly [Key in keyof Change]: Change[Key] };
 
-/** A larger write may be one of the transactions of an `apply`. */
-const BATCH_CHANGES_MAX = 255;
-
 /** The listed changes of a subtree by znode, each with its result and its attribution. */
 export class ZnodeChanges {
   readonly recipes: RecipeZnodes;
   readonly #root: string;
   /** By absolute path, oldest first. */
   readonly #byPath = new Map<string, Draft[]>();
-  readonly #parents = new Set<string>();
   readonly #listedAttributionOf = this.attributionsAfter(0n);
-  /** Cached, because each change of a write asks. */
-  readonly #isBatch = new Map<Change['write'], boolean>();
 
   constructor(present: Snapshot, listed: readonly PastChange[]) {
     const { root } = present;
@@ -38,7 +32,6 @@ export class ZnodeChanges {
     for (const entry of present) {
       const path = toAbsolute(root, entry.path);
       this.recipes.observe(path, entry);
-      this.#parents.add(parentOf(path));
       const last = this.#byPath.get(path)?.at(-1);
       if (last !== undefined && last.type !== 'deleted') last.after = entry.data;
     }
@@ -52,11 +45,6 @@ export class ZnodeChanges {
   after(path: string, zxid: bigint): readonly Change[] {
     const changes = this.#byPath.get(path) ?? [];
     return (changes[0]?.zxid ?? 0n) > zxid ? changes : changes.filter((each) => each.zxid > zxid);
-  }
-
-  /** Whether a znode has children now. */
-  hasChildren(path: string): boolean {
-    return this.#parents.has(path);
   }
 
   /** The absolute paths that have a change. */
@@ -85,7 +73,7 @@ export class ZnodeChanges {
     return find;
   }
 
-  /** Whether a change is a recipe's own work, or looks like that, and so is no mistake to list. */
+  /** Whether a change is a recipe's own work. A doubtful one is listed, for the user to judge. */
   isRoutine({ type, path, zxid, dataLength }: PastChange): boolean {
     if (this.recipes.policyOf(path).kind === 'rewind')
       return this.recipes.wasBareContainer(path) && (type !== 'set' || dataLength === 0);
@@ -93,19 +81,7 @@ export class ZnodeChanges {
     // Such as the renewal of a TTL znode.
     if (type === 'set' && isSameValue(change.before, change.after)) return true;
     const attribution = this.#listedAttributionOf(change);
-    if (attribution !== 'unknown') return attribution !== 'other';
-    if (type !== 'deleted') return type === 'set';
-    return path !== this.#root && (change.extent === 'alone' || this.#isBatchOfConsumer(change.write));
-  }
-
-  /** Whether a small write has only changes that `undo` leaves, such as taking or moving items. */
-  #isBatchOfConsumer(write: Change['write']): boolean {
-    if (write.length < 2 || write.length > BATCH_CHANGES_MAX) return false;
-    const stays = (each: ZnodeChange): boolean =>
-      each.extent !== 'parent' && this.#listedAttributionOf(each) !== 'other';
-    const isBatch = this.#isBatch.get(write) ?? write.every(stays);
-    this.#isBatch.set(write, isBatch);
-    return isBatch;
+    return attribution !== 'other' && attribution !== 'unknown';
   }
 
   /** Whether a lock holder has written a value that goes back only if the user names its path. */
@@ -116,24 +92,6 @@ export class ZnodeChanges {
       policy.kind === 'latest' &&
       !!policy.isOverlay &&
       this.#listedAttributionOf(this.#find(path, zxid, type)) === 'recipe'
-    );
-  }
-
-  /** Whether a write has only brought back earlier values, as `undo` or an `import` does. */
-  isUndo({ path, zxid, type }: Pick<PastChange, 'path' | 'zxid' | 'type'>): boolean {
-    const written = this.#find(path, zxid, type).write.filter(
-      (change) => change.type !== 'deleted' && this.#listedAttributionOf(change) === 'other',
-    );
-    const isReturn = ({ path: changed, before, after }: ZnodeChange): boolean => {
-      const earlier = this.#byPath.get(changed)!.filter((each) => each.zxid < zxid);
-      // A counter that has gone back repeats its steps, and so also gets values that it had before.
-      const isRepeated = earlier.some((each) => isSameValue(each.before, before) && isSameValue(each.after, after));
-      return earlier.slice(isRepeated ? -1 : 0).some((each) => isSameValue(each.before, after));
-    };
-    // A service that creates its empty parents again restores nothing.
-    const hasValue = ({ type: kind, after }: ZnodeChange): boolean => kind === 'set' || !!after?.length;
-    return (
-      written.some(hasValue) && written.every((change) => !isSameValue(change.before, change.after) && isReturn(change))
     );
   }
 

@@ -93,13 +93,12 @@ async function showVersions(
     return output.style.quiet(`${none}${older}the change history has ${since}`);
   });
   // The znode's own previous version can be much older than those of its descendants.
-  // A lock may already have created the path again without a value, or a service with one.
+  // A lock or a service may already have created the path again.
   const index = versions.findIndex(({ stat }) => stat === undefined);
   const deletedAt = versions[index]?.zxid;
   if (deletedAt !== undefined && !output.json) {
     const { showUndoOfDeletion } = await import('./recent-history.js');
-    const hasValue = index > 1 || !!versions[0]!.data;
-    await showUndoOfDeletion(context, path, deletedAt, { isLocal: options.consistency === 'local', hasValue });
+    await showUndoOfDeletion(context, path, deletedAt, options.consistency === 'local');
   }
   if (!output.json && versions.length > 0 && versions.every(({ caller }) => caller === undefined))
     output.note(output.style.quiet('callers are shown for recent changes, with a policy and the right observe'));

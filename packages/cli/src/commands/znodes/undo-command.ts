@@ -1,11 +1,13 @@
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
+import { integerIn } from '../../framework/option-parsers.js';
 import { dropAcls } from '../../transfer/transfer-options.js';
 
 const undoOptions = [
   {
     flags: '--at <zxid|time>',
-    summary: 'go back to this zxid or time; default: to just before the last change, or to the state in a backup file',
+    summary: 'take back the writes after this zxid or time; default: ask, or go back to the state in a backup file',
   },
+  { flags: '--to <zxid|time>', summary: 'take back only the writes up to this one, while others keep writing' },
   {
     flags: '--by <client>',
     summary: "take back only this client's writes since --at, while others keep writing; commas separate several",
@@ -15,27 +17,32 @@ const undoOptions = [
     type: 'file',
     summary: 'take the earlier state from a backup file, a directory of `backup follow`, or a copy of a data directory',
   },
+  {
+    flags: '--limit <n>',
+    parse: integerIn('--limit', 1, 10_000),
+    summary: 'list this many changes, also repeated ones (default: 20)',
+  },
   { flags: '--dry-run', summary: 'print the differences, and change nothing' },
   { flags: '--hide-values', summary: 'print only the paths of the differences, as for secrets' },
   { ...dropAcls, summary: 'restore znodes that had a ZooKeeper ACL, although they will have none' },
 ] as const satisfies readonly OptionSpec[];
 
-/** `undo`: brings a subtree back to an earlier state. */
+/** `undo`: takes back the writes that the user names. */
 export const undoCommand: CommandSpec = defineCommand({
   name: 'undo',
   args: '<path>',
   argTypes: ['znode'],
-  summary: 'bring a subtree back as it was before its last change, or at a zxid or time',
+  summary: 'take back the changes of a subtree that you choose, or all since a zxid or time',
   teaches:
-    'On a terminal, it shows the differences and asks first. Elsewhere it requires --at. It fails ' +
-    'if the subtree changes meanwhile, unless you pass --by, and prints the command that undoes it. Locks, fencing ' +
-    'tokens, what lock holders have written with them, sequence counters, jobs and queues never go ' +
-    'back in time: if they were deleted, they ' +
+    'On a terminal, it lists the last changes, asks which to take back, shows the differences and asks ' +
+    'again. Elsewhere it requires --at. With --at alone it fails if the subtree changes meanwhile. ' +
+    'It prints the command that undoes it. Locks, fencing tokens, what lock holders have written ' +
+    'with them, sequence counters, jobs and queues never go back in time: if they were deleted, they ' +
     'return in their last state. It exits with 4, and names the znodes, if anything is not back.',
   examples: [
     'undo /app',
     'undo /app --at 1:42 --dry-run',
-    'undo /app --at 1:42 --by 0x100000004',
+    'undo /app --at 1:42 --to 1:50 --by 0x100000004',
     'undo /app --from followed --at 2026-03-14T09:30Z',
   ],
   isWrite: true,

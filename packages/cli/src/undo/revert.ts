@@ -1,10 +1,8 @@
-/** `undo --by`: takes back the writes of some clients, and leaves those of all others. */
-import { type ChangeListing, isBareContainer, type Policy } from '@zkl/client-sdk/internal';
-import { hexZxid } from '../base/zxid.js';
-import { UsageError } from '../output/explain-error.js';
+/** `undo --to` and `--by`: takes back some writes, and leaves all others. */
+import { isBareContainer, type Policy } from '@zkl/client-sdk/internal';
 import { type Entry, isSameData } from '../transfer/entry.js';
-import { refused } from '../transfer/errors.js';
 import { type Change, type Circumstances, decide, type Decision, type Versions } from './decide.js';
+import { isSelected, type Selection } from './selection.js';
 
 /** What happens to one znode, and from which of its versions that follows. */
 export interface Reverted {
@@ -12,51 +10,19 @@ export interface Reverted {
   readonly versions: Versions;
 }
 
-/** @throws UsageError */
-export function parseAuthors(text: string): ReadonlySet<bigint> {
-  const words = text.split(',');
-  if (words.every((word) => /^0x[\da-f]{1,16}$/i.test(word) && BigInt(word) > 0n)) return new Set(words.map(BigInt));
-  throw new UsageError(
-    '--by needs a client such as 0x100000004, or several with commas between them; nothing was changed',
-    '`history <path> -R` shows the client of each change.',
-  );
-}
-
-/** @throws CommandError unless the listing has the author of every change after `at`. */
-export function requireAuthors(listing: ChangeListing, at: bigint): ChangeListing {
-  const otherwise = 'Without --by, `undo` takes back the writes of all clients.';
-  if (listing.rememberedAfter <= at) return listing;
-  throw refused(
-    'HISTORY_GONE',
-    `--by needs every change since zxid ${hexZxid(at)}, but they are known only after ${hexZxid(listing.rememberedAfter)}`,
-    `Pass --from with a directory of \`backup follow\`, or a new copy of a data directory, whose log reaches that far. ${otherwise}`,
-  );
-}
-
-/** A mistyped client must not end with "no changes". @throws CommandError NO_CHANGE */
-export function requireWrites({ changes }: ChangeListing, at: bigint, authors: ReadonlySet<bigint>): void {
-  const writers = new Set(changes.filter(({ zxid }) => zxid > at).map(({ author }) => author));
-  const idle = [...authors].find((author) => !writers.has(author));
-  if (idle === undefined) return;
-  const what = `client ${hexZxid(idle)} has changed nothing there after zxid ${hexZxid(at)}`;
-  throw refused('NO_CHANGE', what, 'Take --at and the client from one line of the list in `history <path> -R`.');
-}
-
-/** Like `decide`, but only the changes of these authors are taken back. */
-export function revert(
-  authors: ReadonlySet<bigint>,
-  policy: Policy,
-  all: Versions,
-  circumstances: Circumstances,
-): Reverted {
+/** Like `decide`, but only the selected changes are taken back. */
+export function revert(selection: Selection, policy: Policy, all: Versions, circumstances: Circumstances): Reverted {
   const { changes, now, isNamed } = all;
-  const start = changes.findIndex(({ author }) => authors.has(author));
+  const start = changes.findIndex((change) => isSelected(selection, change));
   // A holder may have read the value that goes back, so its token is raised as in any `undo`.
   const isToken = policy.kind === 'latest' && policy.superseding !== undefined && all.parentWrongSince !== undefined;
   if (start < 0 && !isToken) return { decision: unchanged(all), versions: { ...all, past: undefined, changes: [] } };
-  /** Whether a plain `undo` would take back this change of another client. */
+  /** Whether a plain `undo` would take back this change, which is not selected. */
   const isOfOthers = (change: Change): boolean => {
-    if (authors.has(change.author) || isCleanup(change)) return false;
+    if (isSelected(selection, change) || isCleanup(change)) return false;
+    // Such as the parent that a lock has created again. It has no value to lose.
+    if (now !== undefined && isBareContainer(now) && change.type === 'created' && change === changes.at(-1))
+      return false;
     const attribution = circumstances.attributionOf(change);
     return attribution === 'other' || (attribution === 'unknown' && isNamed);
   };
