@@ -81,7 +81,7 @@ describe('ephemeral, container and TTL znodes in the CLI', () => {
     expect([created, renewed, stat]).toMatchObject([{ created: true }, { created: false }, { ttlMs: 5_400_000 }]);
     expect(parentStat).not.toHaveProperty('ttlMs');
     const refused = await one(['put', '/beats/a', 'z', '--ttl', '1m']);
-    expect([refused.code, refused.stderr]).toEqual([1, expect.stringContaining('has a TTL of 5400000 ms')]);
+    expect([refused.code, refused.stderr]).toEqual([1, expect.stringContaining('has another TTL, or none')]);
     expect(refused.stderr).not.toContain('`set`');
     const { stdout } = await shell(['stat /beats/a', 'create /beats/a/b', 'stat /beats/a'], []);
     expect(stdout).toMatch(/ttl +90m +expires after \d{4}-[^]*ttl +90m +does not expire while it has children/);

@@ -28,7 +28,7 @@ const POLICY = JSON.stringify({
   ],
 });
 
-describe.each([3, 2])('at feature level %i', (level) => {
+describe.each([8, 2])('at feature level %i', (level) => {
   const cleanup = new Cleanup();
   let cluster: Cluster;
   let ops: Client;
@@ -115,11 +115,16 @@ describe.each([3, 2])('at feature level %i', (level) => {
     expect([await ops.exists('/absent'), await ops.exists('/apps/b')]).toEqual([undefined, undefined]);
   });
 
-  it('put with a TTL also needs read permission, and creates the same parents', async () => {
+  it('put with a TTL needs the same grant, and feature level 8', async () => {
     const [app, ttl] = [clientOf('app'), { ttlMs: 600_000 }];
+    expect(await failure(app.put('/apps/b/beat', 'x', ttl))).toMatchObject({ code: 'NO_AUTH', outcome: 'rejected' });
+    if (level < 8) {
+      expect(await failure(app.put('/apps/a/beat', 'x', ttl))).toMatchObject({ code: 'UNIMPLEMENTED' });
+      return;
+    }
     expect(await app.put('/apps/beats/x/y', 'x', ttl)).toMatchObject({ created: true });
     expect(await clientOf('app').put('/apps/beats/x/y', 'y', ttl)).toMatchObject({ created: false });
-    expect(await failure(app.put('/apps/a/beat', 'x', ttl))).toMatchObject({ code: 'NO_AUTH', outcome: 'rejected' });
+    expect(await app.put('/apps/a/beat', 'x', ttl)).toMatchObject({ created: true });
     expect(partsOf(await failure(app.put('/absent/beats/x', 'x', ttl))).variant).toBe('grant');
   });
 

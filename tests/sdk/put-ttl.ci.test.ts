@@ -1,12 +1,11 @@
 // `put` with `ttlMs` against three servers, over each transport.
-import { createClient, jsonCodec, withLock, type Calls, type Client } from '@zkl/client-sdk';
+import { createClient, jsonCodec, type Calls, type Client } from '@zkl/client-sdk';
 import { Inspector } from '@zkl/client-sdk/inspect';
 import { createClient as createWebClient } from '@zkl/client-sdk/web';
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import type { Caller } from '../../packages/client-sdk/src/engine/caller.js';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
-import { startCluster, type Cluster } from '../support/cluster.js';
+import { planCluster, startCluster, type Cluster } from '../support/cluster.js';
 import { PATIENCE_MS, until } from '../support/until.js';
 import { failure } from './support.js';
 
@@ -55,33 +54,30 @@ describe.each<[string, () => Calls | Promise<Calls>, string?]>([
     expect(await ttlOf(root + path)).toBe(LONG.ttlMs);
   });
 
-  it.each([
-    [{}, 'is persistent'],
-    [{ mode: 'container' }, 'is a container'],
-    [{ mode: 'ephemeral' }, 'is ephemeral'],
-    [{ ttlMs: 600_001 }, 'has a TTL of 600001 ms'],
-  ] as const)('leaves a znode that has replaced its own unchanged: %j', async (options, what) => {
-    const path = newPath();
-    await calls.put(path, 'own', LONG);
-    await using session = await other.session();
-    await session.delete(root + path);
-    const { stat } = await session.create(root + path, 'theirs', options);
-    const [error, after] = await Promise.all([failure(calls.put(path, 'own', LONG)), calls.get(path)]);
-    expect(error).toMatchObject({ code: 'NODE_EXISTS', outcome: 'rejected', retryable: false, path });
-    expect(error.message).toContain(`The znode ${path} ${what}`);
-    expect([after.stat, after.text()]).toEqual([stat, 'theirs']);
-  });
+  it.each([{}, { mode: 'container' }, { mode: 'ephemeral' }, { ttlMs: 600_001 }] as const)(
+    'leaves a znode that has replaced its own unchanged: %j',
+    async (options) => {
+      const path = newPath();
+      await calls.put(path, 'own', LONG);
+      await using session = await other.session();
+      await session.delete(root + path);
+      const { stat } = await session.create(root + path, 'theirs', options);
+      const [error, after] = await Promise.all([failure(calls.put(path, 'own', LONG)), calls.get(path)]);
+      expect(error).toMatchObject({ code: 'NODE_EXISTS', outcome: 'rejected', retryable: false, path });
+      expect(error.message).toContain(`The znode ${path} has another TTL, or none`);
+      expect([after.stat, after.text()]).toEqual([stat, 'theirs']);
+    },
+  );
 
-  it('keeps the order of calls that are not awaited, whichever steps each put takes', async () => {
+  it('keeps the order of calls that are not awaited', async () => {
     const [theirs, missing, plain] = [newPath(), `${newPath()}/a`, newPath()];
     await other.create(root + theirs, '', LONG);
     const writes = [calls.put(plain, '1'), calls.put(theirs, '2', LONG)];
-    const read = calls.get(theirs);
     writes.push(calls.put(missing, '3', LONG), calls.put(missing, '4', LONG), calls.put(plain, '5'));
     const results = await Promise.all([...writes, calls.delete(theirs), calls.put(theirs, '6', LONG)]);
     const zxids = results.map(({ zxid }) => zxid);
     expect(zxids).toEqual(zxids.toSorted((a, b) => Number(a - b)));
-    expect([(await read).text(), (await calls.get(missing)).text()]).toEqual(['2', '4']);
+    expect((await calls.get(missing)).text()).toBe('4');
     expect(results.at(-1)).toMatchObject({ created: true });
   });
 });
@@ -124,7 +120,7 @@ it('a put takes effect once and in order although its connection is cut', async 
   for (const path of paths) await other.create(path, '', LONG);
   let chunks = 0;
   proxy.onBytes = (bytes) => {
-    if (++chunks % 17 === 0 && chunks < 150) queueMicrotask(() => proxy.cut());
+    if (++chunks % 3 === 2 && chunks < 12) queueMicrotask(() => proxy.cut());
     return bytes;
   };
   const options = { timeoutMs: PATIENCE_MS };
@@ -132,65 +128,7 @@ it('a put takes effect once and in order although its connection is cut', async 
     paths.flatMap((path) => [client.put(path, 'a', { ...LONG, ...options }), client.set(path, 'b', options)]),
   );
   expect(results.map(({ stat }) => stat.version)).toEqual(paths.flatMap(() => [1, 2]));
-  expect(chunks).toBeGreaterThan(17);
-});
-
-describe('while the client asks for the TTL', () => {
-  /** Starts a put of another client's znode, and holds the first answer about its TTL back. */
-  async function holdPut(options = {}, change = (answer: object) => answer) {
-    const [client, path] = [clientOf(), newPath()];
-    await other.create(path, 'theirs', LONG);
-    const { clusterAccess } = (client as unknown as { caller: Caller }).caller;
-    const read = clusterAccess.read.bind(clusterAccess);
-    let release!: () => void;
-    const spy = vi.spyOn(clusterAccess, 'read').mockImplementationOnce(async (...args) => {
-      await new Promise<void>((resolve) => (release = resolve));
-      return change((await read(...args)) as object);
-    });
-    const put = client.put(path, 'own', { ...LONG, ...options });
-    put.catch(() => undefined);
-    await until(() => spy.mock.calls.length > 0);
-    return { client, path, put, release };
-  }
-
-  it('the znode may vanish', async () => {
-    const { path, put, release } = await holdPut();
-    await other.delete(path);
-    await cluster.untilConverged();
-    release();
-    expect(await put).toMatchObject({ created: true });
-  });
-
-  it('a server that is behind is not believed', async () => {
-    const { put, release } = await holdPut({}, (answer) => ({ ...answer, zxid: 1n, ttlMs: 0n }));
-    release();
-    expect(await put).toMatchObject({ created: false, stat: { version: 1 } });
-  });
-
-  it('an abort rejects the put for certain, and lets the calls behind it go', async () => {
-    const controller = new AbortController();
-    const { client, path, put, release } = await holdPut({ signal: controller.signal });
-    const read = client.get(path);
-    controller.abort();
-    expect(await failure(put)).toMatchObject({ code: 'ABORTED', outcome: 'rejected' });
-    expect((await read).text()).toBe('theirs');
-    release();
-    expect((await client.get(path)).text()).toBe('theirs');
-  });
-
-  it('a lock is not handed over', async () => {
-    const { client, put, release } = await holdPut();
-    const lock = newPath();
-    const { zxid } = await other.create(lock);
-    const watch = other.watch(lock, { scope: 'children', from: zxid });
-    const held = withLock(client, lock, () => void setTimeout(release, 50));
-    for await (const event of watch) {
-      if (event.type !== 'deleted') continue;
-      expect(event.zxid).toBeGreaterThan((await put).zxid);
-      break;
-    }
-    await held;
-  });
+  expect(chunks).toBeGreaterThan(2);
 });
 
 it("has put's errors, for a new znode and for a renewal", async () => {
@@ -209,4 +147,43 @@ it("has put's errors, for a new znode and for a renewal", async () => {
     expect(await failure(other.put(path, '', { ttlMs } as never))).toMatchObject({ code: 'BAD_ARGUMENTS' });
   await other.setQuota(path, null);
   expect(await other.put(`${path}/a`, new Uint8Array(1_048_576), LONG)).toMatchObject({ stat: { version: 1 } });
+});
+
+it('many puts are sent before the first reply arrives', async () => {
+  await using proxy = await TcpProxy.start(cluster.endpoints[0]!);
+  await using client = createClient({ endpoints: [proxy.address], discover: false, timeoutMs: PATIENCE_MS });
+  const parent = newPath();
+  await client.create(parent);
+  let chunks = 0;
+  proxy.onBytes = (bytes) => (chunks++, bytes);
+  await Promise.all(Array.from({ length: 500 }, (_, id) => client.put(`${parent}/${id}`, 'up', LONG)));
+  expect(chunks).toBeLessThan(250);
+});
+
+it.each([1, 2, 3])(
+  'a put that reaches server %i before its new cluster is ready waits for the level',
+  async (first) => {
+    await using own = new Cleanup();
+    const fresh = await planCluster(own, 3);
+    await fresh.start(first);
+    const client = fresh.client({ endpoints: [fresh.members[first]!], discover: false, timeoutMs: PATIENCE_MS });
+    const put = client.put('/early', 'up', LONG);
+    await client.cluster.status();
+    await fresh.serve(fresh.ids.filter((id) => id !== first));
+    expect(await put).toMatchObject({ created: true });
+  },
+);
+
+it.each([2, 7])('at feature level %i, a put is refused with the remedy, and later calls go on', async (levelMax) => {
+  await using own = new Cleanup();
+  const old = await planCluster(own, 1, { dependencies: { levelMax } });
+  await old.start(1);
+  const client = old.client({ timeoutMs: PATIENCE_MS });
+  // The first round may arrive before the server has a leader.
+  for (const path of ['/early', '/late']) {
+    const [error, plain] = await Promise.all([failure(client.put(path, 'up', LONG)), client.put(path, 'plain')]);
+    expect(error).toMatchObject({ code: 'UNIMPLEMENTED', outcome: 'rejected' });
+    expect(error.message).toContain('"zkl level --now"');
+    expect(plain.created).toBe(true);
+  }
 });

@@ -1,4 +1,5 @@
 import { CommandReader, KIND_DELETE, KIND_PUT, KIND_SET, PathScanner, type Name } from '@zkl/wire';
+import { KIND_PUT_WITH_TTL } from '@zkl/wire/internal';
 import type { ColumnStore } from './store/column-store.js';
 import { endOfWrite } from './committed-block.js';
 import { NO_SLOT } from './store/slot-index.js';
@@ -48,10 +49,9 @@ export class Lookahead {
     for (let i = 0, at = start; i < writes; i++) {
       const end = endOfWrite(payload, at);
       if (end < 0 || !reader.read(payload, at + 4, end)) break;
-      if (
-        (reader.kind === KIND_SET || reader.kind === KIND_PUT || reader.kind === KIND_DELETE) &&
-        this.#findParent(reader)
-      ) {
+      const { kind } = reader;
+      const findsZnode = kind === KIND_SET || kind === KIND_PUT || kind === KIND_PUT_WITH_TTL || kind === KIND_DELETE;
+      if (findsZnode && this.#findParent(reader)) {
         this.#hashes[found++] = this.#store.indexHash(this.#parent, this.#name);
       }
       at = end;

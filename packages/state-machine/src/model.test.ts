@@ -4,7 +4,6 @@ import { firstSeed } from '@zkl/dev-tools/seeds';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
-  LEVEL_OF_MEMBERS,
   LEVEL_OF_ZOOKEEPER,
   OPEN_ACL,
   SUPER_AUTH_ID,
@@ -18,7 +17,7 @@ import {
   type TransactionOperation,
   type WriteId,
 } from '@zkl/wire';
-import { LEVEL_OF_KEPT_QUOTAS } from '@zkl/wire/internal';
+import { COMMAND_KINDS, LEVEL_OF_KEPT_QUOTAS } from '@zkl/wire/internal';
 import { endOfWrite, type CommittedBlock } from './committed-block.js';
 import { ChangeHistory } from './history/change-history.js';
 import { ChangeView } from './history/change-view.js';
@@ -217,11 +216,23 @@ const parentsArbitrary: fc.Arbitrary<Command> = fc
   )
   .map(([create, below, requiredDepth, isPut]) => {
     const common = { path: create.path + below, data: create.data, requiredDepth };
-    return isPut ? { kind: 'put', ...common } : { ...create, kind: 'createWithParents', ...common };
+    return isPut
+      ? { kind: 'put', ...common, ttlMs: create.ttlMs }
+      : { ...create, kind: 'createWithParents', ...common };
   });
 
 const commandArbitrary: fc.Arbitrary<Command> = fc.oneof(
   { weight: 8, arbitrary: parentsArbitrary },
+  // Few paths and TTLs, so that many of these are renewals.
+  {
+    weight: 4,
+    arbitrary: fc.record({
+      kind: fc.constant('put' as const),
+      path: fc.constantFrom('/c', '/a/b', '/a/b/a'),
+      data: dataArbitrary,
+      ttlMs: fc.constantFrom(20, 20, 20, 60, undefined),
+    }),
+  },
   { weight: 10, arbitrary: createArbitrary },
   { weight: 6, arbitrary: setArbitrary },
   { weight: 4, arbitrary: removeArbitrary('delete') },
@@ -345,6 +356,11 @@ const writeArbitrary: fc.Arbitrary<PlannedWrite> = fc.record({
   keepsQuotas: fc.constantFrom(true, true, false),
 });
 
+function levelOf(command: Command): number {
+  if (command.kind === 'put' && command.ttlMs !== undefined) return COMMAND_KINDS.putWithTtl.level;
+  return COMMAND_KINDS[command.kind].level;
+}
+
 /** Turns generated plans into concrete writes, and tracks the sessions that were opened. */
 class Planner {
   readonly sessions: SessionId[] = [];
@@ -382,7 +398,7 @@ class Planner {
       return { ...plan.command, then: plan.command.then.filter(isPlain), else: plan.command.else.filter(isPlain) };
     }
     if (plan.kind === 'command') {
-      const isTooNew = 'requiredDepth' in plan.command && machine.rules.level < LEVEL_OF_MEMBERS;
+      const isTooNew = levelOf(plan.command) > machine.rules.level;
       return isTooNew ? { kind: 'reap', nodes: [] } : plan.command;
     }
     if (plan.kind === 'guarded' || plan.kind === 'attach') {

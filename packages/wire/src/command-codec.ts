@@ -182,8 +182,12 @@ function writeGuardedCreateHead(create: CreateCommand, writer: ByteWriter): void
 
 /** Like `writeCommand`, but lets a bundler omit the encoders that only servers need. */
 export function writeClientCommand(command: ClientCommand, tags: CommandTags, writer: ByteWriter): void {
-  writeHead(CLIENT_KINDS[command.kind], tags, writer);
+  writeHead(clientKindOf(command), tags, writer);
   writeClientBody(command, writer);
+}
+
+function clientKindOf(command: ClientCommand): number {
+  return command.kind === 'put' && command.ttlMs !== undefined ? k.KIND_PUT_WITH_TTL : CLIENT_KINDS[command.kind];
 }
 
 function writeHead(kind: number, tags: CommandTags, writer: ByteWriter): void {
@@ -231,9 +235,9 @@ const SERVER_KINDS: Readonly<Record<Exclude<Command, ClientCommand>['kind'], num
   nameHistory: r.KIND_NAME_HISTORY,
 };
 
-function kindOf({ kind }: Command): number {
-  type Kinds = Partial<Record<Command['kind'], number>>;
-  return (CLIENT_KINDS as Kinds)[kind] ?? (SERVER_KINDS as Kinds)[kind]!;
+function kindOf(command: Command): number {
+  const serverKinds: Partial<Record<Command['kind'], number>> = SERVER_KINDS;
+  return serverKinds[command.kind] ?? clientKindOf(command as ClientCommand);
 }
 
 function sizeHint(command: Command): number {
@@ -258,6 +262,7 @@ function writeClientBody(command: ClientCommand, writer: ByteWriter): void {
     case 'put':
       writer.varint(checkedCount(command.requiredDepth ?? 0));
       if (command.kind !== 'put') writeMode(command, writer);
+      else if (command.ttlMs !== undefined) writer.varint(checkedCount(command.ttlMs));
       writer.text(command.path);
       return writeTail(command.data, writer);
     case 'set':

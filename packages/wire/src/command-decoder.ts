@@ -82,7 +82,10 @@ function commandOf(reader: CommandReader, end: number): Command {
     case k.KIND_CREATE_WITH_PARENTS:
       return { ...createOf(reader), kind: 'createWithParents', requiredDepth: reader.requiredDepth };
     case k.KIND_PUT:
-      return { kind: 'put', path: pathOf(reader), data: dataOf(reader), requiredDepth: reader.requiredDepth };
+    case k.KIND_PUT_WITH_TTL: {
+      const ttl = reader.kind === k.KIND_PUT ? undefined : { ttlMs: reader.ttlMs };
+      return { kind: 'put', path: pathOf(reader), data: dataOf(reader), requiredDepth: reader.requiredDepth, ...ttl };
+    }
     case k.KIND_SET:
       return { kind: 'set', path: pathOf(reader), data: dataOf(reader), expectedVersion };
     case k.KIND_DELETE:

@@ -41,7 +41,7 @@
  * acl       see acl-codec.ts, also for auth IDs
  * ```
  *
- * Kinds 23 to 26 have neither a write id nor a session. Kinds 28 and 31 are unused.
+ * Kinds 23 to 26 have neither a write id nor a session. Kind 31 is unused.
  * An unknown kind results in MARSHALLING_ERROR and changes nothing. `levels.ts` lists the feature
  * level that each kind needs. In the layout, `history` is the cluster UUID.
  */
@@ -71,6 +71,8 @@ export const KIND_SESSION_OPEN = 20;
 export const KIND_SESSION_CLOSE = 21;
 export const KIND_SESSIONS_EXPIRE = 22;
 export const KIND_AS = 27;
+/** A put with `ttlMs`, which follows `requiredDepth` as a varint. */
+export const KIND_PUT_WITH_TTL = 28;
 /** Valid only inside a transaction. */
 export const KIND_ADVANCE_SEQUENCE = 29;
 export const KIND_KEEPS_QUOTAS = 30;
@@ -95,7 +97,7 @@ export const QUOTA_PRESENT = 0x10;
 
 /** Whether a command of this kind creates the missing parents of its znode. */
 export function createsParents(kind: number): boolean {
-  return kind === KIND_PUT || kind === KIND_CREATE_WITH_PARENTS;
+  return kind === KIND_PUT || kind === KIND_PUT_WITH_TTL || kind === KIND_CREATE_WITH_PARENTS;
 }
 
 /** Whether a node of this mode gets a suffix. */

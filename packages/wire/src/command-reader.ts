@@ -179,8 +179,13 @@ export class CommandReader {
     switch (this.kind) {
       case k.KIND_CREATE_WITH_PARENTS:
       case k.KIND_PUT:
+      case k.KIND_PUT_WITH_TTL:
         this.requiredDepth = cursor.varint();
-        if (this.kind !== k.KIND_PUT) this.#readMode();
+        if (this.kind === k.KIND_CREATE_WITH_PARENTS) this.#readMode();
+        if (this.kind === k.KIND_PUT_WITH_TTL) {
+          this.mode = k.MODE_TTL;
+          this.ttlMs = cursor.varint();
+        }
         this.#readPath();
         return this.#readData();
       case k.KIND_TRANSACTION:

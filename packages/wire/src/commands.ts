@@ -110,6 +110,8 @@ export interface CreateWithParentsCommand extends Omit<CreateCommand, 'kind' | '
  */
 export interface PutCommand extends WithParents {
   readonly kind: 'put';
+  /** Creates a TTL znode instead, and fails with NODE_EXISTS for a znode without this TTL. */
+  readonly ttlMs?: number | undefined;
   readonly path: string;
   readonly data: Uint8Array | null;
 }

@@ -7,6 +7,7 @@ export { PING_RECEIVING } from './call-frames.js';
 export { createsContainer, hasImplicitMarker, IMPLICIT_MARKER, isImplicitMarker } from './implicit-containers.js';
 export { LEVEL_OF_CLOCK_STEPS, LEVEL_OF_IMPLICIT_CONTAINERS, LEVEL_OF_KEPT_QUOTAS } from './levels.js';
 export { withoutQuotaMark, withQuotaMark } from './keeps-quotas.js';
+export { KIND_PUT_WITH_TTL } from './command-layout.js';
 export { SERVER_REMOVED } from './error-codes.js';
 export { misplacedArgument } from './misplaced-argument.js';
 export { mayHoldSecret } from './may-hold-secret.js';

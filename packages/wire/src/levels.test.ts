@@ -50,9 +50,10 @@ it('knows the level of every command that this release writes', () => {
     ['sessionsCheckpoint', 5],
     ['setLimits', 1],
   ]);
+  expect(levelOfKind(encodeCommand({ ...COMMANDS.put, ttlMs: 1 })[0]!)).toBe(8);
   expect(levelOfKind(KIND_AS)).toBe(LEVEL_OF_CALLERS);
 });
 
 it('knows no level of kinds that a later release may bring', () => {
-  for (const kind of [28, 31]) expect(levelOfKind(kind)).toBeUndefined();
+  expect(levelOfKind(31)).toBeUndefined();
 });

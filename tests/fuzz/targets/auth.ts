@@ -119,8 +119,8 @@ const transaction = fc.tuple(step, step, step).map(([{ path }, one, other]): Com
 }));
 
 const withParents = fc
-  .tuple(step, fc.constantFrom('put', 'createWithParents'))
-  .map(([one, kind]): Command => ({ ...one, kind }));
+  .tuple(step, fc.constantFrom({ kind: 'put' }, { kind: 'put', ttlMs: 5 }, { kind: 'createWithParents' }))
+  .map(([one, kind]): Command => ({ ...one, ...kind }));
 
 /** The paths that a command would read or change. */
 function touched(one: Command | TransactionOperation): string[] {

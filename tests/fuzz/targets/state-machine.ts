@@ -77,11 +77,12 @@ const raiseTo = (level: number): Uint8Array =>
     history: { id: new Uint8Array(16) },
   });
 
-/** Gives the marked writes a quota to keep. */
+/** Gives the marked writes a quota to keep, and the puts a TTL znode to renew. */
 const WITH_QUOTA = [
   raiseTo(LEVEL_OF_KEPT_QUOTAS),
   encodeCommand({ kind: 'put', path: '/a/b', data: null }),
   encodeCommand({ kind: 'setQuota', path: '/a/b', quota: { countHard: 5 } }),
+  encodeCommand({ kind: 'put', path: '/a/b/c', data: null, ttlMs: 1 }),
 ];
 const marked = fc.oneof(named, ofZooKeeper).map((one) => withQuotaMark(one));
 

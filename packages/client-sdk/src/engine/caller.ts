@@ -9,7 +9,7 @@ import type { Traffic } from './cluster/connection-pair.js';
 import { OperationPipeline } from './stream/operation-pipeline.js';
 import { endedError } from './stream/operation-errors.js';
 import type { PipelineSession } from './stream/pipeline-session.js';
-import type { Origin, WriteSteps } from './shared/operation.js';
+import type { Origin } from './shared/operation.js';
 import type { ReadCallOptions } from '../base/api/call-options.js';
 import type { ClusterAccess } from './cluster-access.js';
 import { checkConsistency } from '../base/options/read-options.js';
@@ -139,9 +139,8 @@ export class Caller {
     bytes: number,
     toResult: (result: Reply, origin: Origin) => T,
     options: CallOptions,
-    steps?: WriteSteps,
   ): Promise<T> {
-    return this.pipeline.call<T>({ kind: 'write', command, steps }, path, bytes, toResult, options);
+    return this.pipeline.call<T>({ kind: 'write', command }, path, bytes, toResult, options);
   }
 
   read<T>(

@@ -15,3 +15,9 @@ export type ProposalReply =
   | { readonly kind: 'applied'; readonly result: Result }
   | { readonly kind: 'refused'; readonly reason: ProposalRefusal }
   | { readonly kind: 'unknown' };
+
+/** The reply to a write that its server did not send to the leader. */
+export type NotSent = Extract<ProposalReply, { kind: 'refused' }>;
+
+/** Makes the sender of a write try again after a backoff. */
+export const RETRY_LATER: NotSent = { kind: 'refused', reason: 'overloaded' };

@@ -12,7 +12,12 @@ export const CLIENT: Client = { permit: undefined, owner: testOwners({}).ownerAt
 
 /** The rules of an empty server at this feature level. */
 export function rulesOf(level: number, writeBytesMax = 1_000): WriteRules {
-  const levelGate = new LevelGate({ level: () => level, members: () => [] });
+  const levelGate = new LevelGate({
+    level: () => level,
+    members: () => [],
+    isCurrent: () => true,
+    awaitsFirstLevel: () => false,
+  });
   const limits = { writeBytesMax, minSessionTimeoutMs: 1_000, maxSessionTimeoutMs: 60_000 };
   return { state: { rules: { level } }, levelGate, replicatedLimits, limits };
 }

@@ -166,6 +166,13 @@ export class TreeWriter {
     return typeof node !== 'number' && node.code === 'NO_NODE' ? this.create(reader, moment, 0, 0) : node;
   }
 
+  /** Sets a znode that has this TTL. Otherwise it is a create, which refuses any other znode. */
+  putWithTtl(reader: CommandReader, moment: Moment): number | TreeResult {
+    const node = this.find(reader.bytes, reader.pathStart, reader.pathEnd) ?? NO_SLOT;
+    const isRenewal = node !== NO_SLOT && reader.ttlMs > 0 && this.#store.extras.ttlMsOf(node) === reader.ttlMs;
+    return isRenewal ? this.setNode(reader, moment) : this.create(reader, moment, 0, 0);
+  }
+
   /** Whether the znode's ACL denies this permission to the write that is being applied. */
   denies(node: number, permission: number): boolean {
     return this.guard !== undefined && !this.guard.allows(node, permission);

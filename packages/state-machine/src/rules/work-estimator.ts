@@ -48,6 +48,7 @@ export class WorkEstimator {
       case 'set':
       case 'create':
       case 'put':
+      case 'putWithTtl':
       case 'createWithParents':
         return 1;
       case 'transaction':

@@ -25,6 +25,7 @@ import {
   type Result,
   SET_RESULT_WORDS,
 } from '@zkl/wire';
+import { KIND_PUT_WITH_TTL } from '@zkl/wire/internal';
 import type { ChangeHistory } from '../history/change-history.js';
 import { ChangeRecorder } from '../history/change-recorder.js';
 import type { ColumnStore } from '../store/column-store.js';
@@ -105,6 +106,8 @@ export class WriteApplier {
         return this.#tree.setNode(reader, moment);
       case KIND_PUT:
         return this.#tree.put(reader, moment);
+      case KIND_PUT_WITH_TTL:
+        return this.#tree.putWithTtl(reader, moment);
       case KIND_DELETE:
         return this.#tree.delete(reader, moment);
       case KIND_REGISTER_WRITE:

@@ -143,6 +143,15 @@ export class Model {
     return replies.reduce((sum, reply) => sum + encodeResult(reply).length + 64, 0);
   }
 
+  #put(command: Extract<Command, { kind: 'put' }>, now: Now): Result {
+    const { path, data, ttlMs } = command;
+    const node = this.nodes.get(path);
+    if (node && (ttlMs === undefined || (node.kind === 'ttl' && node.ttlMs === ttlMs)))
+      return this.#set(path, data, -1, now) as Result;
+    const mode = ttlMs === undefined ? 'persistent' : 'ttl';
+    return this.#createWithParents({ ...command, kind: 'createWithParents', mode }, now);
+  }
+
   #execute(command: Command, now: Now): Result {
     const { zxid } = now;
     const path = 'path' in command ? command.path : undefined;
@@ -170,8 +179,7 @@ export class Model {
       case 'transaction':
         return this.#transact(command, now);
       case 'put':
-        if (this.nodes.has(command.path)) return this.#set(command.path, command.data, -1, now) as Result;
-        return this.#createWithParents({ ...command, kind: 'createWithParents', mode: 'persistent' }, now);
+        return this.#put(command, now);
       case 'createWithParents':
         return this.#createWithParents(command, now);
       case 'setQuota':

@@ -104,6 +104,7 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
     .tuple(create, u53)
     .map(([plain, requiredDepth]) => ({ ...plain, kind: 'createWithParents' as const, requiredDepth })),
   fc.record({ kind: fc.constant('put' as const), path, data, requiredDepth: u53 }),
+  fc.record({ kind: fc.constant('put' as const), path, data, requiredDepth: u53, ttlMs: fc.oneof(fc.nat(2), u53) }),
   fc.record({
     kind: fc.constant('transaction' as const),
     compares: fc.array(compare, { maxLength: 4 }),

@@ -37,6 +37,7 @@ export interface ZklErrorInit {
  * - `depth`: the path has too many components for its parents to be created with it.
  * - `clearText`: the server was not asked, because the bearer token would be sent in clear text.
  * - `removed`: the server is no longer a member of the cluster.
+ * - `ttl`: a put has found a znode of another kind, or with another TTL.
  */
 export type ErrorVariant = 'default' | 'parent' | 'grant' | 'depth' | 'clearText' | 'removed' | 'ttl';
 

@@ -25,7 +25,6 @@ import type {
   ReadCallOptions,
 } from '../../base/api/call-options.js';
 import { writeIfUnchanged } from './write-if-unchanged.js';
-import { putWithTtl } from './put-with-ttl.js';
 import { multiRead } from './multi-read.js';
 import type { MultiReadItem, MultiReadResult } from '../../base/api/multi-read.js';
 import type {
@@ -144,8 +143,7 @@ export abstract class ZklCalls implements Calls {
       requirePath(path);
       if (data === undefined) reportUndefinedData(this.caller, path);
       const bytes = encodeData(data, this.caller.clusterAccess.options.messageBytesMax, path);
-      const command = { kind: 'put', path: this.caller.rooted(path), data: bytes ?? null } as const;
-      if (ttlMs !== undefined) return putWithTtl(this.caller, command, path, ttlMs, options);
+      const command = { kind: 'put', path: this.caller.rooted(path), data: bytes ?? null, ttlMs } as const;
       return this.caller.write(command, path, bytes?.byteLength ?? 0, toPutResult, options);
     });
   }

@@ -1,5 +1,4 @@
 import type { ClientCommand, Query, Reply, StreamOperation, Zxid } from '@zkl/wire';
-import type { CallOptions } from '../../base/api/call-options.js';
 
 /** The server that responded. */
 export interface Origin {
@@ -18,25 +17,9 @@ export interface Exclusion {
 /** What a control operation sends. */
 export type Control = StreamOperation | Exclusion;
 
-/**
- * The commands of a write that may need several, of which only the last changes anything. To keep
- * the order of calls, nothing behind such a write is sent until it has settled.
- */
-export interface WriteSteps {
-  /** What is sent in place of the operation's command. */
-  readonly command: ClientCommand;
-  /**
-   * Undefined if the reply is the last. Otherwise it resolves when `command` is the next one, or
-   * rejects with the error of the call.
-   *
-   * @param options - For further requests, with the time that is left. Undefined after the call.
-   */
-  after(reply: Reply, options: () => CallOptions | undefined): Promise<void> | undefined;
-}
-
 /** The request that an operation sends on the stream. */
 export type OperationBody =
-  | { readonly kind: 'write'; readonly command: ClientCommand; readonly steps?: WriteSteps | undefined }
+  | { readonly kind: 'write'; readonly command: ClientCommand }
   | { readonly kind: 'read'; readonly query: Query; readonly linearizable: boolean; readonly atLeast: Zxid | undefined }
   /** Controls the stream itself. It is dropped with the stream, and never resent on another. */
   | { readonly kind: 'control'; readonly operation: Control };
@@ -95,8 +78,6 @@ export class Operation {
   isCallDone = false;
   /** The operation was sent on the current stream, and awaits its reply there. */
   inFlight = false;
-  /** It waits for its next command: see {@link WriteSteps}. */
-  isBetweenSteps = false;
   /** `previous` and `next` link the call order; `earlier` and `later` link the deadline order. */
   previous: Operation | undefined;
   next: Operation | undefined;
@@ -121,10 +102,6 @@ export class Operation {
 
   get isWrite(): boolean {
     return this.body.kind === 'write';
-  }
-
-  get steps(): WriteSteps | undefined {
-    return this.body.kind === 'write' ? this.body.steps : undefined;
   }
 
   get isExclusion(): boolean {

@@ -1,6 +1,6 @@
 import { create } from '@bufbuild/protobuf';
 import { ErrorDetailSchema, Outcome, type ErrorDetail } from '@zkl/protocol/lean';
-import { ERROR_CODES, type ErrorOutcome, type ErrorResult, type RefusedReply } from '@zkl/wire';
+import { ERROR_CODES, type ClientCommand, type ErrorOutcome, type ErrorResult, type RefusedReply } from '@zkl/wire';
 import {
   deadlineError,
   interruptedError,
@@ -29,8 +29,12 @@ export function isOfSession(code: string): boolean {
 /** The state of an operation, in the form that the error builders take. */
 export function attemptsOf(operation: Operation): CallAttempts {
   const { path, attempts, mayBeApplied, isWrite, body } = operation;
-  const command = body.kind === 'write' ? body.command.kind : undefined;
+  const command = body.kind === 'write' ? nameOf(body.command) : undefined;
   return { kind: isWrite ? 'write' : 'read', path, command, attempts, mayBeApplied };
+}
+
+function nameOf(command: ClientCommand): string {
+  return command.kind === 'put' && command.ttlMs !== undefined ? 'putWithTtl' : command.kind;
 }
 
 /** The error for an operation whose pipeline was closed. */

@@ -429,7 +429,7 @@ export class OperationPipeline implements StreamConnectionEvents {
       seen.note(reply.zxid);
       this.#seenHere.note(reply.zxid);
       operation.observed?.onReply(reply, origin);
-      if (this.#holdsBack(operation, reply) || this.#takesNextStep(operation, reply)) continue;
+      if (this.#holdsBack(operation, reply)) continue;
       if (reply.kind === 'refused' || reply.kind === 'error') {
         this.#onFailure(operation, operation.isWrite ? this.exclusions.explain(reply) : reply);
       } else {
@@ -564,25 +564,6 @@ export class OperationPipeline implements StreamConnectionEvents {
     this.#queue.pacer.onAnswered(operation, !isInLog);
   }
 
-  /** Whether the reply is to a step of a write that needs another one: see `WriteSteps`. */
-  #takesNextStep(write: Operation, reply: Reply): boolean {
-    const { steps } = write;
-    if (steps === undefined || write.isCallDone) return false;
-    const ready = steps.after(reply, () => {
-      const timeoutMs = Math.max(1, Math.ceil(write.deadlineAtMs - performance.now()));
-      return write.isCallDone ? undefined : { signal: write.signal, timeoutMs };
-    });
-    if (ready === undefined) return false;
-    this.#onWriteAnswered(write, true);
-    this.#queue.onStepAnswered(write);
-    const send = (): void => {
-      write.isBetweenSteps = false;
-      this.#flushLater();
-    };
-    ready.then(send, (error: ZklError) => this.#giveUp(write, error));
-    return true;
-  }
-
   /** Handles an error reply. That can close the stream, to resend the operation. */
   #onFailure(operation: Operation, reply: ErrorResult | RefusedReply): void {
     const { body } = operation;
@@ -685,7 +666,6 @@ export class OperationPipeline implements StreamConnectionEvents {
     if (operation.isCallDone) return;
     this.#callers.reject(operation, error);
     this.progress.onAbandoned(operation);
-    if (operation.steps !== undefined) this.#flushLater();
     // An operation in flight stays until its reply arrives. A numbered write stays queued, because
     // the writes behind it depend on its number.
     if (operation.inFlight) {

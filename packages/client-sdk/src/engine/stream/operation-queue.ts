@@ -85,19 +85,7 @@ export class OperationQueue {
   /** The next operation to send, unless the limit on operations in flight is reached. */
   nextToSend(): Operation | undefined {
     const { first } = this.waiting;
-    const { last } = this.inFlight;
-    // A write with steps may need another one, which no later call must overtake.
-    if (first?.isBetweenSteps === true || (last?.steps !== undefined && !last.isCallDone)) return undefined;
     return first !== undefined && this.#hasRoomFor(first) ? first : undefined;
-  }
-
-  /** Makes a write the next to be sent again, as a new one, because its step changed nothing. */
-  onStepAnswered(write: Operation): void {
-    this.onAnswered(write);
-    write.requestId = write.attempts = 0;
-    write.mayBeApplied = write.mayBeAppliedBefore = false;
-    write.isBetweenSteps = true;
-    this.addFirst(() => this.add(write));
   }
 
   /** Moves the first waiting operation to the in-flight list. */

@@ -87,7 +87,7 @@ export class OperationWriter {
       if (operation.requestId === 0) operation.requestId = identity.take(nowMs);
       const writeId = identity.writeId(operation.requestId);
       appendClientWrite(
-        operation.isCallDone ? NO_CHANGE : (body.steps ?? body).command,
+        operation.isCallDone ? NO_CHANGE : body.command,
         { writeId, session, ordered: true },
         this.#writer,
       );

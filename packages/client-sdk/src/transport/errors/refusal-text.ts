@@ -56,7 +56,18 @@ export function refusalText(
   const usual = Object.hasOwn(ERROR_CODES, code) ? ERROR_CODES[code as keyof typeof ERROR_CODES].hint : hint;
   // Ignore a server message that only repeats the generic hint.
   const own = told === '' || told === usual || told === `${code}: ${usual}` ? undefined : told;
-  if (command === 'put' || command === 'createWithParents') {
+  if (command === 'putWithTtl' && code === 'UNIMPLEMENTED')
+    return {
+      message: 'A put with a TTL needs feature level 8, which the cluster has not reached',
+      hint: 'Once all servers run release 0.14 or later and are up, run "zkl level --now"',
+    };
+  if (command === 'putWithTtl' && code === 'NODE_EXISTS')
+    return {
+      message: `The znode ${path} has another TTL, or none`,
+      hint: "A znode's kind and TTL are fixed. Delete it first, or choose another path",
+      variant: 'ttl',
+    };
+  if (command === 'put' || command === 'putWithTtl' || command === 'createWithParents') {
     if (code === 'NO_NODE')
       return {
         message: `An ancestor of ${path} is missing, outside the caller's grant`,

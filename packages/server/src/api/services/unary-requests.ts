@@ -54,7 +54,7 @@ import { zxidFromBigint, zxidToBigint } from '../../base/zxid-codec.js';
 export interface UnaryRequestsDependencies extends WriteRules, WritePathDependencies, ReadPathDependencies {
   readonly serverId: ServerId;
   readonly state: ZnodeStateMachine;
-  readonly levelGate: Pick<LevelGate, 'refusal'>;
+  readonly levelGate: Pick<LevelGate, 'refusal' | 'isUndecided'>;
   readonly admission: Admission;
   readonly owners: Owners;
   readonly replicatedLimits: ReplicatedLimits;

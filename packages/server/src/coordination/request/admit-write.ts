@@ -23,7 +23,7 @@ import { admitParents } from './parents.js';
 /** The server state and limits against which `admitWrite` checks a write. */
 export interface WriteRules {
   readonly state: { readonly rules: { readonly level: number } };
-  readonly levelGate: Pick<LevelGate, 'refusal'>;
+  readonly levelGate: Pick<LevelGate, 'refusal' | 'isUndecided'>;
   readonly replicatedLimits: Pick<ReplicatedLimits, 'clientIdFailure' | 'opening'>;
   /** `writeBytesMax` applies to a write as it is stored in the log, including the caller's name. */
   readonly limits: SessionTimeouts & { readonly writeBytesMax: number };
@@ -68,10 +68,9 @@ export function admitWrite(
     rules.state.rules.level < LEVEL_OF_LONG_PATHS
   )
     return rejected('BAD_ARGUMENTS', { message: PATH_TOO_LONG });
-  const levelFailure = rules.levelGate.refusal(reader.advancesSequence ? KIND_ADVANCE_SEQUENCE : command[0]);
   const logged = createsParents(reader.kind)
-    ? admitParents(reader, prepared, permit?.requiredDepth(reader) ?? 0, levelFailure, rules.limits.writeBytesMax)
-    : (levelFailure ?? prepared);
+    ? admitParents(rules, reader, prepared, permit?.requiredDepth(reader) ?? 0)
+    : (rules.levelGate.refusal(reader.advancesSequence ? KIND_ADVANCE_SEQUENCE : command[0]) ?? prepared);
   if ('code' in logged) return logged;
   const marked = permit?.mustKeepQuotas(reader) === true ? withQuotaMark(logged, pooled) : logged;
   const named = stamper?.named(marked, rules.state.rules.level) ?? marked;

@@ -4,9 +4,10 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Failure } from '../../base/failure.js';
 import type { Permit } from '../../security/auth/permit.js';
+import { LevelGate } from '../../replica/levels/level-gate.js';
 import { growthOf } from '../leader/write-growth.js';
 import { admitWrite } from './admit-write.js';
-import { resultOfParents } from './parents.js';
+import { parentsToSend, resultOfParents } from './parents.js';
 import { CLIENT, rulesOf } from '../../testing/test-admit.js';
 import { permitFor } from '../../testing/test-permit.js';
 
@@ -170,4 +171,51 @@ it('counts only the missing parents towards the data size limit', () => {
   expect(growth(put('/a/c', 0))).toBe(growth(create('/a/c')));
   expect(growth(put('/a/bb/c/dd/e', 0))).toBe(2 * growth(create('/c')) + growth(create('/dd')));
   expect(growth(put('/c/dd', 0))).toBe(growth(create('/c')) + growth(create('/dd')));
+});
+
+describe('a put that a server has admitted before it knew the feature level', () => {
+  const BEAT = { kind: 'put', path: '/a/b', data: null, ttlMs: 5 } as const;
+
+  function admitted(command: Command) {
+    const server = { level: 2, isCurrent: false, awaitsFirstLevel: false };
+    const levelGate = new LevelGate({
+      level: () => server.level,
+      members: () => [],
+      isCurrent: () => server.isCurrent,
+      awaitsFirstLevel: () => server.awaitsFirstLevel,
+    });
+    const rules = { ...rulesOf(2, 10_000), levelGate };
+    const client = { ...CLIENT, permit: permitFor('/a').permit };
+    const admit = () => admitWrite(rules, encodeCommand(command, { writeId: WRITE_ID }), client);
+    const operation = admit() as Uint8Array;
+    const sendWhen = (facts: Partial<typeof server>) => {
+      Object.assign(server, facts);
+      return parentsToSend(rules, operation);
+    };
+    return { operation, admit, sendWhen };
+  }
+
+  it.each([BEAT, put('/a/b')])('waits, and is sent unchanged at a level that has it: %#', (command) => {
+    const { operation, sendWhen } = admitted(command);
+    expect(decodeCommand(operation)?.command.kind).toBe('put');
+    expect(sendWhen({})).toEqual({ kind: 'refused', reason: 'overloaded' });
+    expect(sendWhen({ level: 8 })).toBe(operation);
+  });
+
+  it("with a TTL waits for a new cluster's first level, and never reaches a leader below level 8", () => {
+    const { admit, sendWhen } = admitted(BEAT);
+    expect(sendWhen({ isCurrent: true, awaitsFirstLevel: true })).toMatchObject({ reason: 'overloaded' });
+    expect(admit()).toBeInstanceOf(Uint8Array);
+    for (const level of [2, 7]) {
+      expect(sendWhen({ level, awaitsFirstLevel: false })).toEqual({ kind: 'refused', reason: 'levelTooLow' });
+      expect(admit()).toMatchObject({ code: 'UNIMPLEMENTED' });
+    }
+  });
+
+  it('without a TTL becomes the transaction that a current server admits, with the name of its caller', () => {
+    const { admit, sendWhen } = admitted(put('/a/b'));
+    const sent = sendWhen({ isCurrent: true, awaitsFirstLevel: true }) as Uint8Array;
+    expect(decodeCommand(sent)?.command.kind).toBe('transaction');
+    expect([...sent]).toEqual([...(admit() as Uint8Array)]);
+  });
 });

@@ -3,11 +3,15 @@
 // available before the cluster has the feature level of their commands.
 import {
   CALLER_BYTES_MAX,
+  createsParents,
   decodeCommand,
   encodeCommand,
   isSequential,
   isValidPath,
+  KIND_AS,
+  KIND_MASK,
   PARENTS_DEPTH_MAX,
+  tagOf,
   type CommandReader,
   type CreateWithParentsCommand,
   type PutCommand,
@@ -15,8 +19,15 @@ import {
   type TransactionCommand,
 } from '@zkl/wire';
 import { rejected, type Failure } from '../../base/failure.js';
+import { RETRY_LATER, type NotSent } from '../../base/proposal.js';
+import type { LevelGate } from '../../replica/levels/level-gate.js';
 
 type ParentsCommand = CreateWithParentsCommand | PutCommand;
+
+interface ParentsRules {
+  readonly levelGate: Pick<LevelGate, 'refusal' | 'isUndecided'>;
+  readonly limits: { readonly writeBytesMax: number };
+}
 
 /** The size of the longest `as` prefix, which may still be added to the command. */
 const PREFIX_BYTES_MAX = 2 + CALLER_BYTES_MAX;
@@ -26,27 +37,48 @@ const PREFIX_BYTES_MAX = 2 + CALLER_BYTES_MAX;
  * parsed `bytes`.
  *
  * @param requiredDepth - The number of leading path components that the caller may not create.
- * @param levelFailure - Set if the feature level is too low for the command. It is then replaced by
- *   an equivalent transaction, unless that would be too large.
  */
 export function admitParents(
+  { levelGate, limits }: ParentsRules,
   reader: CommandReader,
   bytes: Uint8Array,
   requiredDepth: number,
-  levelFailure: Failure | undefined,
-  writeBytesMax: number,
 ): Uint8Array | Failure {
-  if (levelFailure === undefined && requiredDepth <= reader.requiredDepth) return bytes;
+  const confined = requiredDepth <= reader.requiredDepth ? bytes : withRequiredDepth(bytes, requiredDepth);
+  if (confined === undefined) return rejected('MARSHALLING_ERROR');
+  const levelFailure = levelGate.refusal(reader.kind);
+  if (levelFailure === undefined || levelGate.isUndecided(reader.kind)) return confined;
+  return fallbackOf(confined, limits.writeBytesMax) ?? levelFailure;
+}
+
+/**
+ * Returns the bytes to send to the leader for an admitted write, or why it cannot be sent.
+ *
+ * A server admits writes while it replays its log or has no leader, and its feature level may then
+ * be outdated. `admitParents` leaves such a write as it is, and its level is checked here. The
+ * leader cannot be relied on for that: one of release 0.13 does not look behind the caller's name.
+ */
+export function parentsToSend({ levelGate, limits }: ParentsRules, operation: Uint8Array): Uint8Array | NotSent {
+  const tag = tagOf(operation);
+  if (!createsParents(tag & KIND_MASK) || levelGate.refusal(tag) === undefined) return operation;
+  if (levelGate.isUndecided(tag)) return RETRY_LATER;
+  const prefixBytes = operation[0] === KIND_AS ? 2 + operation[1]! : 0;
+  const fallback = fallbackOf(operation.subarray(prefixBytes), limits.writeBytesMax);
+  if (fallback === undefined) return { kind: 'refused', reason: 'levelTooLow' };
+  return Buffer.concat([operation.subarray(0, prefixBytes), fallback]);
+}
+
+function withRequiredDepth(bytes: Uint8Array, requiredDepth: number): Uint8Array | undefined {
   const decoded = decodeCommand(bytes);
-  if (decoded === undefined) return rejected('MARSHALLING_ERROR');
-  const command = {
-    ...(decoded.command as ParentsCommand),
-    requiredDepth: Math.max(requiredDepth, reader.requiredDepth),
-  };
-  if (levelFailure === undefined) return encodeCommand(command, decoded);
-  const transaction = asTransaction(command);
+  return decoded && encodeCommand({ ...(decoded.command as ParentsCommand), requiredDepth }, decoded);
+}
+
+/** The transaction that replaces a command below its feature level, if there is one that fits. */
+function fallbackOf(bytes: Uint8Array, writeBytesMax: number): Uint8Array | undefined {
+  const decoded = decodeCommand(bytes);
+  const transaction = decoded && asTransaction(decoded.command as ParentsCommand);
   const encoded = transaction && encodeCommand(transaction, decoded);
-  return encoded === undefined || encoded.length + PREFIX_BYTES_MAX > writeBytesMax ? levelFailure : encoded;
+  return encoded === undefined || encoded.length + PREFIX_BYTES_MAX > writeBytesMax ? undefined : encoded;
 }
 
 /**
@@ -54,6 +86,8 @@ export function admitParents(
  * conflict with another client. It is only a fallback, because it has the data of a put twice.
  */
 function asTransaction(command: ParentsCommand): TransactionCommand | undefined {
+  // No transaction can compare a TTL.
+  if (command.kind === 'put' && command.ttlMs !== undefined) return undefined;
   const { path, data, requiredDepth = 0 } = command;
   // Without parents, an invalid path gets the same error as at a higher level.
   const isValid = isValidPath(path, command.kind !== 'put' && isSequential(command.mode));

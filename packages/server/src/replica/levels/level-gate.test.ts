@@ -15,10 +15,15 @@ const member = (id: number, changes: Partial<MemberLevel> = {}): MemberLevel => 
 });
 
 const LIMITS = encodeCommand({ kind: 'setLimits', sessionsMax: 5 });
-const UNKNOWN = Uint8Array.of(0x80 | 28, 1, 65, 1, 0);
+const UNKNOWN = Uint8Array.of(0x80 | 31, 1, 65, 1, 0);
 
 function gateAt(level: number, ...others: MemberLevel[]): LevelGate {
-  return new LevelGate({ level: () => level, members: () => [member(1), ...others] });
+  return new LevelGate({
+    level: () => level,
+    members: () => [member(1), ...others],
+    isCurrent: () => true,
+    awaitsFirstLevel: () => false,
+  });
 }
 
 describe('a write above the level of the cluster', () => {

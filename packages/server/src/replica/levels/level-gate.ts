@@ -8,6 +8,7 @@ import {
   LEVEL_RELEASES,
   levelOfKind,
 } from '@zkl/wire';
+import { KIND_PUT_WITH_TTL } from '@zkl/wire/internal';
 import { rejected, type Failure } from '../../base/failure.js';
 import type { MemberLevel } from './next-step.js';
 
@@ -17,12 +18,17 @@ export interface LevelGateDependencies {
   readonly level: () => number;
   /** The feature levels of all members, this server included. */
   readonly members: () => readonly MemberLevel[];
+  /** Whether this server has caught up with a leader. Until then, `level` may be outdated. */
+  readonly isCurrent: () => boolean;
+  /** Whether a new cluster is about to reach its first level. Ask only while `isCurrent` holds. */
+  readonly awaitsFirstLevel: () => boolean;
 }
 
 /** For each command that needs a feature level, the start of the error message that rejects it. */
 const CHANGES: ReadonlyMap<number, string> = new Map([
   [KIND_SET_LIMITS, 'Limits can be changed'],
   [KIND_PUT, 'A put with a value this large or a path this deep can be written'],
+  [KIND_PUT_WITH_TTL, 'A put can have a TTL'],
   [KIND_CREATE_WITH_PARENTS, 'The parents of a path this deep can be created'],
   [KIND_ADVANCE_SEQUENCE, 'A counter for sequential names can be advanced'],
   [KIND_SESSION_ATTACH, 'ZooKeeper clients can connect'],
@@ -59,6 +65,15 @@ export class LevelGate {
         ? 'This server does not support this kind of write, and did not apply it. Upgrade the servers to the release of the client.'
         : levelNeededMessage(members(), CHANGES.get(kind) ?? 'This can be written', needed);
     return rejected('UNIMPLEMENTED', { message });
+  }
+
+  /**
+   * Whether it is too early to act on the `refusal` of a command that creates parents. Only a put
+   * with a TTL waits for a new cluster's first level, because the others have a fallback.
+   */
+  isUndecided(tag: number): boolean {
+    const { isCurrent, awaitsFirstLevel } = this.#dependencies;
+    return !isCurrent() || ((tag & KIND_MASK) === KIND_PUT_WITH_TTL && awaitsFirstLevel());
   }
 }
 

@@ -80,6 +80,7 @@ const NEEDS_BY_KIND: Readonly<Record<KindName, Requirement>> = {
   create: { method: 'Create', rights: WRITE },
   createWithParents: { method: 'CreateWithParents', rights: WRITE },
   put: { method: 'Put', rights: WRITE },
+  putWithTtl: { method: 'Put', rights: WRITE },
   set: { method: 'Set', rights: WRITE },
   delete: { method: 'Delete', rights: WRITE },
   deleteRecursive: { method: 'DeleteRecursive', rights: WRITE },

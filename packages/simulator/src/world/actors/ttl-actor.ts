@@ -8,8 +8,8 @@ const ROUNDS_MAX = 12;
 const GRAIN_MS = 5;
 
 /**
- * Creates znodes with a TTL, and checks that none expires early, even if the servers' wall clocks
- * jump.
+ * Creates znodes with a TTL and renews them with `put`. Checks that none expires early, even if the
+ * servers' wall clocks jump.
  */
 export async function ttlActor(client: WorldClient): Promise<void> {
   const { random, stopping } = client;
@@ -21,13 +21,21 @@ export async function ttlActor(client: WorldClient): Promise<void> {
 
 async function watchOne(client: WorldClient, path: string, ttlMs: number): Promise<void> {
   const { random, stopping, context } = client;
-  const madeAt = client.now;
+  let madeAt = client.now;
   const made = await attempt(client, () => client.client.create(path, null, { mode: 'ttl', ttlMs }));
   if (made === undefined) return;
   for (let looks = random.between(1, 8); looks > 0 && !stopping.signal.aborted; looks--) {
     await client.sleep(random.below(600));
-    const seen = await attempt(client, async () => ({ stat: await client.client.exists(path) }));
-    if (seen === undefined || seen.stat !== undefined) continue;
+    const [askedAt, renews] = [client.now, random.chance(0.3)];
+    // Below feature level 8 the put fails, and changes nothing.
+    const wasGone = await attempt(client, async () =>
+      renews ? (await client.client.put(path, null, { ttlMs })).created : !(await client.client.exists(path)),
+    );
+    if (renews && wasGone === false) {
+      context.count('time to live renewed');
+      madeAt = askedAt;
+    }
+    if (wasGone !== true) continue;
     const livedMs = (client.now - madeAt) / UNITS_PER_MS;
     context.count('time to live over');
     if (livedMs < ttlMs * (1 - 2 * context.settings.skew) - GRAIN_MS) {
