@@ -83,6 +83,8 @@ describe('ephemeral, container and TTL znodes in the CLI', () => {
     const refused = await one(['put', '/beats/a', 'z', '--ttl', '1m']);
     expect([refused.code, refused.stderr]).toEqual([1, expect.stringContaining('has another TTL, or none')]);
     expect(refused.stderr).not.toContain('`set`');
+    const plain = await one(['put', '/beats/a', 'z']);
+    expect([plain.code, plain.stderr]).toEqual([1, expect.stringContaining('is ephemeral or has a TTL')]);
     const { stdout } = await shell(['stat /beats/a', 'create /beats/a/b', 'stat /beats/a'], []);
     expect(stdout).toMatch(/ttl +90m +expires after \d{4}-[^]*ttl +90m +does not expire while it has children/);
   });

@@ -77,7 +77,7 @@ describe.each([8, 2])('at feature level %i', (level) => {
     const session = await ops.session();
     const own = await session.create('/modes/e/n-', 'x', { parents: true, mode: 'ephemeral', sequential: true });
     expect(own).toMatchObject({ path: '/modes/e/n-0000000000', stat: { ephemeralOwner: session.id } });
-    expect(await session.put(own.path, 'y')).toMatchObject({ created: false, stat: { ephemeralOwner: session.id } });
+    expect(await session.set(own.path, 'y')).toMatchObject({ stat: { ephemeralOwner: session.id } });
     await session.create('/modes/t/n', 'x', { parents: true, ttlMs: 1 });
     await session.close();
     await until(async () => (await ops.exists('/modes/t/n')) === undefined);

@@ -69,6 +69,19 @@ describe.each<[string, () => Calls | Promise<Calls>, string?]>([
     },
   );
 
+  it.each([{ mode: 'ephemeral' }, LONG] as const)(
+    'without a TTL, refuses a znode that would vanish: %j',
+    async (options) => {
+      const path = newPath();
+      await using session = await other.session();
+      await session.create(root + path, 'for now', options);
+      const error = await failure(calls.put(path, 'for good'));
+      expect(error).toMatchObject({ code: 'NODE_EXISTS', outcome: 'rejected', retryable: false, path });
+      expect(error.message).toContain('is ephemeral or has a TTL');
+      expect(await calls.set(path, 'later')).toMatchObject({ stat: { version: 1 } });
+    },
+  );
+
   it('keeps the order of calls that are not awaited', async () => {
     const [theirs, missing, plain] = [newPath(), `${newPath()}/a`, newPath()];
     await other.create(root + theirs, '', LONG);
@@ -186,4 +199,12 @@ it.each([2, 7])('at feature level %i, a put is refused with the remedy, and late
     expect(error.message).toContain('"zkl level --now"');
     expect(plain.created).toBe(true);
   }
+});
+
+it('the unary Put says why it refuses a TTL znode', async () => {
+  const path = newPath();
+  await other.put(path, 'for now', LONG);
+  const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify({ path }) };
+  const response = await fetch(`${cluster.url(1)}/zkl.v1.ZnodeService/Put`, request);
+  expect(await response.json()).toMatchObject({ code: 'already_exists', message: expect.stringContaining('with Set') });
 });

@@ -110,7 +110,10 @@ export interface CreateWithParentsCommand extends Omit<CreateCommand, 'kind' | '
  */
 export interface PutCommand extends WithParents {
   readonly kind: 'put';
-  /** Creates a TTL znode instead, and fails with NODE_EXISTS for a znode without this TTL. */
+  /**
+   * Creates a TTL znode instead, and fails with NODE_EXISTS for a znode without this TTL. If it is
+   * absent, an ephemeral or TTL znode gives that error from feature level 8 on.
+   */
   readonly ttlMs?: number | undefined;
   readonly path: string;
   readonly data: Uint8Array | null;

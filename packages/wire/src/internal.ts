@@ -5,7 +5,12 @@ export { LOGGERS_HINT, toLogWriter, type LogWriter } from './log-writer.js';
 export { formatEntryName, lockEntryOf, nextEntryNumber, parseEntryName, type EntryName } from './lock-entries.js';
 export { PING_RECEIVING } from './call-frames.js';
 export { createsContainer, hasImplicitMarker, IMPLICIT_MARKER, isImplicitMarker } from './implicit-containers.js';
-export { LEVEL_OF_CLOCK_STEPS, LEVEL_OF_IMPLICIT_CONTAINERS, LEVEL_OF_KEPT_QUOTAS } from './levels.js';
+export {
+  LEVEL_OF_CLOCK_STEPS,
+  LEVEL_OF_IMPLICIT_CONTAINERS,
+  LEVEL_OF_KEPT_QUOTAS,
+  LEVEL_OF_LASTING_VALUES,
+} from './levels.js';
 export { withoutQuotaMark, withQuotaMark } from './keeps-quotas.js';
 export { KIND_PUT_WITH_TTL } from './command-layout.js';
 export { SERVER_REMOVED } from './error-codes.js';

@@ -18,7 +18,7 @@ import { KINDS_BY_NUMBER } from './command-kinds.js';
  *   incarnations in member lists. Also advanceSequence, and paths of more than 4,096 bytes.
  * - Level 6 (0.7.0): the state's time follows the leader's clock when that goes back.
  * - Level 7 (0.10.0): implicit containers.
- * - Level 8 (0.14.0): the `keepsQuotas` prefix, and put with a TTL.
+ * - Level 8 (0.14.0): the `keepsQuotas` prefix, put with a TTL, and lasting values.
  */
 export const LEVEL_RELEASES: readonly string[] = [
   '0.1.0',
@@ -70,6 +70,9 @@ export const LEVEL_OF_IMPLICIT_CONTAINERS = 7;
 
 /** From this feature level on, a write may have the prefix of `keeps-quotas.ts`. */
 export const LEVEL_OF_KEPT_QUOTAS = 8;
+
+/** From this feature level on, a put without a TTL refuses an ephemeral or TTL znode. */
+export const LEVEL_OF_LASTING_VALUES = 8;
 
 /** From this feature level on, snapshots store the cluster UUID and the limits. */
 export const LEVEL_OF_RULES = 1;

@@ -24,7 +24,7 @@ import {
   type Result,
   type Zxid,
 } from '@zkl/wire';
-import { LEVEL_OF_IMPLICIT_CONTAINERS } from '@zkl/wire/internal';
+import { LEVEL_OF_IMPLICIT_CONTAINERS, LEVEL_OF_LASTING_VALUES } from '@zkl/wire/internal';
 import { PathBuilder, type ChangeRecorder } from '../history/change-recorder.js';
 import type { StoredAcl } from '../store/acl-table.js';
 import type { ColumnStore } from '../store/column-store.js';
@@ -160,10 +160,21 @@ export class TreeWriter {
     return parent;
   }
 
-  /** Sets the znode as `setNode` does, or creates it with its missing ancestors. */
+  /**
+   * Sets the znode as `setNode` does, or creates it with its missing ancestors. The caller expects
+   * the value to last, so a znode that would vanish with it is refused.
+   */
   put(reader: CommandReader, moment: Moment): number | TreeResult {
-    const node = this.setNode(reader, moment);
-    return typeof node !== 'number' && node.code === 'NO_NODE' ? this.create(reader, moment, 0, 0) : node;
+    const node = this.#findForSet(reader, moment);
+    if (typeof node !== 'number') return node.code === 'NO_NODE' ? this.create(reader, moment, 0, 0) : node;
+    const mode = this.#store.mode(node);
+    if ((mode === MODE_EPHEMERAL || mode === MODE_TTL) && this.#keepsValues)
+      return this.refuse('NODE_EXISTS', reader, moment);
+    return this.#replaceData(node, reader, moment);
+  }
+
+  get #keepsValues(): boolean {
+    return this.#rules.current.level >= LEVEL_OF_LASTING_VALUES;
   }
 
   /** Sets a znode that has this TTL. Otherwise it is a create, which refuses any other znode. */
@@ -263,14 +274,23 @@ export class TreeWriter {
 
   /** Like `set`, but returns the znode's slot, so that the result is built only if it is needed. */
   setNode(reader: CommandReader, moment: Moment): number | ErrorResult {
-    const { bytes, dataStart, dataLength } = reader;
+    const node = this.#findForSet(reader, moment);
+    return typeof node === 'number' ? this.#replaceData(node, reader, moment) : node;
+  }
+
+  #findForSet(reader: CommandReader, moment: Moment): number | ErrorResult {
+    const { bytes, dataLength } = reader;
     if (!this.#scanner.scan(bytes, reader.pathStart, reader.pathEnd, false, this.pathBytesMax))
       return this.#badPath(reader, moment);
     if (dataLength > this.#limits.valueBytesMax) return this.refuse('VALUE_TOO_LARGE', reader, moment);
     const node = this.#walk(bytes, this.#scanner.count);
     if (node === NO_SLOT) return this.refuse('NO_NODE', reader, moment);
     if (this.denies(node, PERMISSION_WRITE)) return this.refuse('NO_AUTH', reader, moment);
-    if (!this.#hasVersion(node, reader.expectedVersion)) return this.refuse('BAD_VERSION', reader, moment);
+    return this.#hasVersion(node, reader.expectedVersion) ? node : this.refuse('BAD_VERSION', reader, moment);
+  }
+
+  #replaceData(node: number, reader: CommandReader, moment: Moment): number | ErrorResult {
+    const { bytes, dataStart, dataLength } = reader;
     const store = this.#store;
     if (store.quotas.count !== 0 && store.quotas.exceeds(node, 0, Math.max(0, dataLength) - store.dataLength(node))) {
       return this.refuse('QUOTA_EXCEEDED', reader, moment);

@@ -83,6 +83,7 @@ export class Model {
   timeMs = 0;
   #blockMs = 0;
   #steadyMs = 0;
+  #level = 0;
   readonly #limits: StateLimits;
 
   constructor(limits: StateLimits) {
@@ -146,8 +147,9 @@ export class Model {
   #put(command: Extract<Command, { kind: 'put' }>, now: Now): Result {
     const { path, data, ttlMs } = command;
     const node = this.nodes.get(path);
-    if (node && (ttlMs === undefined || (node.kind === 'ttl' && node.ttlMs === ttlMs)))
-      return this.#set(path, data, -1, now) as Result;
+    const isLasting = node?.kind === 'plain' || node?.kind === 'container';
+    const fits = ttlMs === undefined ? isLasting || this.#level < 8 : node?.kind === 'ttl' && node.ttlMs === ttlMs;
+    if (node && fits) return this.#set(path, data, -1, now) as Result;
     const mode = ttlMs === undefined ? 'persistent' : 'ttl';
     return this.#createWithParents({ ...command, kind: 'createWithParents', mode }, now);
   }
@@ -211,8 +213,10 @@ export class Model {
         for (const session of command.sessions) if (this.sessions.has(keyOf(session))) this.#endSession(session, now);
         return { kind: 'sessionsExpired', zxid, count: open.size };
       }
-      case 'sessionsCheckpoint':
       case 'raiseLevel':
+        this.#level = command.level;
+        return { kind: 'rulesSet', zxid };
+      case 'sessionsCheckpoint':
       case 'setLimits':
       case 'planLevel':
       case 'nameHistory':

@@ -152,7 +152,8 @@ export const treeCommands: readonly CommandSpec[] = [
     summary: "set a znode's data, or create it with its missing parents",
     teaches:
       'It is one atomic write, which succeeds whether or not the znode exists. New znodes are ' +
-      'persistent. Use `create` to fail if the znode exists, and `set` to fail if it does not. ' +
+      'persistent. An ephemeral or TTL znode is refused, because the value would vanish with it. ' +
+      'Use `create` to fail if the znode exists, and `set` to fail if it does not. ' +
       'With --ttl it creates a TTL znode, or renews one that has this TTL, as a heartbeat needs. ' +
       'Any other znode then stays unchanged, and the command fails with NODE_EXISTS.',
     examples: ['put /app/config "a=1"', 'put /app/config --from-file config.yaml', 'put /workers/a alive --ttl 30s'],

@@ -89,7 +89,7 @@ export interface PutOptions extends CallOptions {
    * Creates the znode with this time to live, or renews it if it has that TTL, in milliseconds: 1
    * to 2^40 - 1. Any other znode stays unchanged, and the call rejects with `NODE_EXISTS`. It needs
    * feature level 8.
-   * Default: a new znode is persistent, and an existing one is set whatever its kind.
+   * Default: a new znode is persistent, and an ephemeral or TTL znode is refused.
    */
   readonly ttlMs?: number | undefined;
 }

@@ -79,11 +79,13 @@ export interface ZnodeCalls {
   /**
    * Sets the data of a znode, or creates it as a persistent znode with its missing parents. It is
    * one atomic write, and needs only `write` at `path`. With `ttlMs`, it creates or renews a TTL
-   * znode instead, as a heartbeat needs.
+   * znode instead, as a heartbeat needs. Without it, an ephemeral or TTL znode is refused, because
+   * the value would vanish with it: update one with `set`.
    *
    * @throws {@link ZklError} `NO_NODE` (an ancestor above the caller's grant does not exist),
    *   `NO_CHILDREN_FOR_EPHEMERALS`, `BAD_ARGUMENTS`, `VALUE_TOO_LARGE`,
-   *   `NODE_EXISTS` and `UNIMPLEMENTED` with `ttlMs`, and the common errors.
+   *   `NODE_EXISTS` (the znode is of another kind), `UNIMPLEMENTED` (`ttlMs` below feature level 8),
+   *   and the common errors.
    */
   put(path: string, data: DataInput, options?: PutOptions): Promise<PutResult>;
   /**

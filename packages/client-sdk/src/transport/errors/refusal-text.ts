@@ -67,6 +67,12 @@ export function refusalText(
       hint: "A znode's kind and TTL are fixed. Delete it first, or choose another path",
       variant: 'ttl',
     };
+  if (command === 'put' && code === 'NODE_EXISTS')
+    return {
+      message: `The znode ${path} is ephemeral or has a TTL, so the value would vanish with it`,
+      hint: 'To update it, use set, or put with its TTL. To replace it by a persistent znode, delete it first',
+      variant: 'ttl',
+    };
   if (command === 'put' || command === 'putWithTtl' || command === 'createWithParents') {
     if (code === 'NO_NODE')
       return {

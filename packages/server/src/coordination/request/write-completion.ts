@@ -2,6 +2,7 @@ import {
   createsParents,
   ERROR_CODES,
   KIND_MASK,
+  KIND_PUT,
   KIND_SESSION_OPEN,
   KIND_SET_QUOTA,
   type ErrorCode,
@@ -17,6 +18,8 @@ const QUOTA_NEEDS_ADMIN =
   'Deleting a znode that has a quota needs admin at the deleted path, so nothing was deleted. Delete the children of that znode instead.';
 const QUOTA_NEEDS_PERSISTENCE =
   'An ephemeral or TTL znode cannot have a quota, which would disappear with it. Set the quota on its parent.';
+const PUT_WOULD_VANISH =
+  'The znode is ephemeral or has a TTL, so the value would vanish with it, and was not stored. Update it with Set, or delete it first.';
 
 /**
  * Completes a client's write, whatever protocol it arrived by: audits it once, charges a new
@@ -64,8 +67,9 @@ export class WriteCompletion {
     return this.limitFailure ?? { code, outcome, retryable, path, zxid, ...this.#explanationOf(code) };
   }
 
-  /** No ACL applies to a unary call, and its path was valid, so only a quota gives these errors. */
   #explanationOf(code: ErrorCode): Pick<Failure, 'message'> {
+    if (code === 'NODE_EXISTS' && this.#kind === KIND_PUT) return { message: PUT_WOULD_VANISH };
+    // No ACL applies to a unary call, and its path was valid, so only a quota gives these errors.
     if (code === 'NO_AUTH') return { message: QUOTA_NEEDS_ADMIN };
     return code === 'BAD_ARGUMENTS' && this.#kind === KIND_SET_QUOTA ? { message: QUOTA_NEEDS_PERSISTENCE } : {};
   }
