@@ -14,6 +14,9 @@ it('a producer that may only write creates its queue, and a consumer needs no gr
   await expect(enqueue(client, '/top/elsewhere', 'c')).rejects.toMatchObject({ code: 'NO_AUTH' });
   await setPolicy(POLICY.replace(APP_GRANT, APP_GRANT.replace('read, ', '').replace('/top/app', '/')));
   await enqueue(client, '/top/elsewhere', 'c');
+  // Its queue's path is an implicit container too, which takes a first value and keeps it.
+  await setPolicy(POLICY.replace(APP_GRANT, APP_GRANT.replace('/top/app', '/')));
+  expect(await client.create('/top/elsewhere', 'mine', { ifAbsent: true })).toMatchObject({ created: true });
 
   await setPolicy(POLICY);
   const queue = new Queue(await client.session(), '/top/app/queue');

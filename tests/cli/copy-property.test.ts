@@ -119,6 +119,10 @@ test.each(['cp', 'mv', 'export | import'])(
           return;
         }
         const copied = (await observe(to)).data;
+        // A container with a value becomes persistent, with a note.
+        const valued = [...wanted.data.values()].filter(({ container, data }) => container && data);
+        expect(stderr.includes('so the copy is persistent')).toBe(valued.length > 0);
+        for (const znode of valued) znode['container'] = false;
         // Only the counter of a znode without sequential children may be missing, and only with a
         // note.
         for (const [path, znode] of stderr.includes('Left out the sequence counter') ? wanted.data : []) {

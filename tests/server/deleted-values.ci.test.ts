@@ -2,12 +2,17 @@
 import { leaderTerms, Lock, withPartitions } from '@zkl/client-sdk';
 import { expect, it } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
-import { startCluster } from '../support/cluster.js';
+import { planCluster } from '../support/cluster.js';
 import { until } from '../support/until.js';
 
-it('the leader logs a deleted value once, and its remedy keeps the next', async () => {
+it('below feature level 8, the leader logs a deleted value once', async () => {
   await using cleanup = new Cleanup();
-  const cluster = await startCluster(cleanup, 3, { timing: { emptyContainerMs: 0 } });
+  const cluster = await planCluster(cleanup, 3, { timing: { emptyContainerMs: 0 }, dependencies: { levelMax: 7 } });
+  const start = async (): Promise<void> => {
+    for (const id of cluster.ids) await cluster.start(id);
+    await cluster.untilUp(cluster.ids, 7);
+  };
+  await start();
   const client = cluster.client();
   const session = await client.session();
   const untilGone = (path: string) => until(`${path} to be deleted`, async () => !(await client.exists(path)));
@@ -32,7 +37,7 @@ it('the leader logs a deleted value once, and its remedy keeps the next', async 
   await client.put('/old', 'my secret');
   await lock('/old');
   await cluster.stop();
-  await cluster.serve(cluster.ids);
+  await start();
   await lock('/later');
   await untilGone('/later');
   expect((await client.get('/old')).text()).toBe('my secret');

@@ -321,12 +321,19 @@ const writeIdArbitrary: fc.Arbitrary<WriteId> = fc.record({
   answeredThrough: fc.constantFrom(0, 0, 0, 0, 0, 0, 1, 2, 4),
 });
 
+const raiseTo = (level: number, limits: { valueBytesMax: number; sessionsMax: number }): Command => ({
+  kind: 'raiseLevel',
+  level,
+  limits,
+  history: { id: new Uint8Array(16) },
+});
+
 /**
  * The writes that start every generated sequence. Without them, most writes would find no znode.
  */
 const prelude = (level: number, { valueBytesMax, sessionsMax }: StateLimits): PlannedWrite[] =>
   [
-    { kind: 'raiseLevel' as const, level, limits: { valueBytesMax, sessionsMax }, history: { id: new Uint8Array(16) } },
+    raiseTo(Math.min(level, 7), { valueBytesMax, sessionsMax }),
     { kind: 'sessionOpen' as const, timeoutMs: 500, secretHash: new Uint8Array(32) },
     ...['/a', '/b', '/a/a', '/b/a'].map((path) => ({
       kind: 'create' as const,
@@ -334,7 +341,14 @@ const prelude = (level: number, { valueBytesMax, sessionsMax }: StateLimits): Pl
       data: new Uint8Array(3),
       mode: path === '/b' ? ('container' as const) : ('persistent' as const),
     })),
-    ...(level < LEVEL_OF_KEPT_QUOTAS ? [] : [{ kind: 'setQuota' as const, path: '/a/a', quota: {} }]),
+    ...(level < LEVEL_OF_KEPT_QUOTAS
+      ? []
+      : [
+          // The container is from before the raise, and so is its value.
+          { kind: 'set' as const, path: '/b', data: new Uint8Array(2), expectedVersion: -1 },
+          raiseTo(level, { valueBytesMax, sessionsMax }),
+          { kind: 'setQuota' as const, path: '/a/a', quota: {} },
+        ]),
   ].map((command) => ({ plan: { kind: 'command', command }, writeId: undefined, ordered: false, session: undefined }));
 
 const levelArbitrary = fc.constantFrom(0, LEVEL_OF_ZOOKEEPER, LEVEL_OF_ZOOKEEPER, LEVEL_OF_KEPT_QUOTAS);

@@ -12,6 +12,7 @@ import {
 import { assert } from './assert.js';
 import type { State } from './state.js';
 import type { ColumnStore } from './store/column-store.js';
+import { ORIGIN_EXPLICIT } from './store/node-extras.js';
 import * as f from './store/node-fields.js';
 import { copyBytes } from './store/node-table.js';
 import { secretWord } from './store/session-table.js';
@@ -262,7 +263,7 @@ export class TreeBuilder {
     const store = this.#store;
     if (lifetime.kind === 'ephemeral')
       store.setMode(node, MODE_EPHEMERAL, lifetime.owner.epoch, lifetime.owner.counter);
-    else if (lifetime.kind === 'container') store.setMode(node, MODE_CONTAINER, 0, 0);
+    else if (lifetime.kind === 'container') store.setMode(node, MODE_CONTAINER, ORIGIN_EXPLICIT, 0);
     else store.setMode(node, MODE_TTL, f.lowWord(lifetime.ttlMs), f.highWord(lifetime.ttlMs));
   }
 }

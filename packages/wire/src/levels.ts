@@ -71,7 +71,10 @@ export const LEVEL_OF_IMPLICIT_CONTAINERS = 7;
 /** From this feature level on, a write may have the prefix of `keeps-quotas.ts`. */
 export const LEVEL_OF_KEPT_QUOTAS = 8;
 
-/** From this feature level on, a put without a TTL refuses an ephemeral or TTL znode. */
+/**
+ * From this feature level on, a put without a TTL refuses an ephemeral or TTL znode, and a
+ * container from an earlier level keeps a value that a caller has set.
+ */
 export const LEVEL_OF_LASTING_VALUES = 8;
 
 /** From this feature level on, snapshots store the cluster UUID and the limits. */

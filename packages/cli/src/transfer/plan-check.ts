@@ -1,5 +1,6 @@
 import { Inspector } from '@zkl/client-sdk/inspect';
 import { callOptions, type Context } from '../framework/context.js';
+import { containerCopyOf } from './container-copy.js';
 import { refused } from './errors.js';
 import type { Step } from './plan.js';
 import { Examples } from './report.js';
@@ -22,6 +23,7 @@ export class PlanCheck {
   readonly #hasKinds: boolean;
   readonly #acls = new Examples();
   readonly #otherKinds = new Examples();
+  readonly #madePersistent = new Examples();
   readonly #ttls = new Examples();
   readonly #counters = new Examples();
   readonly #collisions = new Examples();
@@ -41,11 +43,14 @@ export class PlanCheck {
     if (next > SEQUENCE_MAX / 2) this.#exhausted.add(path);
     if (kind === 'advance') return (wouldCollide ? this.#collisions : this.#counters).add(path);
     if (wanted?.hasAcl && !current?.hasAcl) this.#acls.add(path);
+    const isMadePersistent = containerCopyOf(path, wanted) === 'persistent';
+    if (kind === 'create' && isMadePersistent) this.#madePersistent.add(path);
     if (kind === 'create' && wanted?.ttlMs !== undefined) this.#ttls.add(path);
     if (kind === 'create' && Buffer.byteLength(path) > SHORT_PATH_BYTES_MAX)
       this.#longPaths.add(`${path.slice(0, 60)}...`);
     if (wanted && current) {
-      const isSameKind = !wanted.container === !current.container && wanted.ttlMs === current.ttlMs;
+      const isSameKind =
+        (!wanted.container === !current.container || isMadePersistent) && wanted.ttlMs === current.ttlMs;
       if (this.#hasKinds && !isSameKind && wanted.data !== undefined) this.#otherKinds.add(path);
     } else if (copy === undefined && /[^ -~]/.test(path)) {
       const [composed, isWanted] = [path.normalize(), wanted !== undefined];
@@ -77,6 +82,10 @@ export class PlanCheck {
     if (this.#exhausted.count > 0)
       notes.push(
         `Over half of the sequence numbers of ${this.#exhausted.describe('znode')} are used up. Only deleting a znode resets them.`,
+      );
+    if (this.#madePersistent.count > 0)
+      notes.push(
+        `The cleanup would delete the value of ${this.#madePersistent.describe('container')}, so the copy is persistent.`,
       );
     if (this.#ttls.count > 0) notes.push(`The TTL of ${this.#ttls.describe('znode')} starts again.`);
     const needsLevel = this.#counters.count + this.#collisions.count + this.#longPaths.count > 0;

@@ -1,6 +1,8 @@
 import { type CallOptions, type Client, isZklError, type Transaction } from '@zkl/client-sdk';
+import { IMPLICIT_CONTAINER } from '@zkl/client-sdk/internal';
 import { CommandError } from '../output/explain-error.js';
 import { hexZxid } from '../base/zxid.js';
+import { containerCopyOf } from './container-copy.js';
 import type { Step } from './plan.js';
 
 /** The limits on one transaction, with room for its header. Comparisons count as operations. */
@@ -21,9 +23,11 @@ export class Batcher {
   /** Adds a write, and returns true if it starts a new transaction. */
   add({ path, wanted, current, copy = '', keepsNext: reserved = 0 }: Step): boolean {
     const pathBytes = Buffer.byteLength(path);
-    // The write to an existing znode comes with a comparison, and a copy with a check.
-    const operations = (current ? 2 : 1) + (copy ? 1 : 0);
-    const pathsBytes = pathBytes * (current ? 2 : 1) + Buffer.byteLength(copy);
+    // The write to an existing znode comes with a comparison, a container with a second step, and a
+    // copy with a check.
+    const own = current || wanted?.container ? 2 : 1;
+    const operations = own + (copy ? 1 : 0);
+    const pathsBytes = pathBytes * own + Buffer.byteLength(copy);
     const writeBytes = OPERATION_BYTES + pathsBytes + (wanted?.data?.length ?? 0);
     const replacedBytes = OPERATION_BYTES + pathBytes + (current?.data?.length ?? 0);
     const reservedBytes = 2 * reserved * (OPERATION_BYTES + pathBytes);
@@ -117,12 +121,15 @@ const CONFLICTS: Readonly<Record<string, string>> = {
 
 function addOperation(transaction: Transaction, { kind, path, wanted, copy, next = 0 }: Step): void {
   const data = wanted?.data ?? null;
+  const container = containerCopyOf(path, wanted);
   // Unlike a comparison, a check also sees a copy that this transaction creates.
   if (copy !== undefined) transaction.check(copy);
   if (kind === 'delete') transaction.delete(path);
   else if (kind === 'advance') transaction.advanceSequence(path, next);
   else if (kind === 'update') transaction.set(path, data);
-  else if (wanted?.container) transaction.create(path, data, { mode: 'container' });
+  else if (container === 'implicit') transaction.create(path, data, IMPLICIT_CONTAINER);
+  // The check keeps the marker of a following implicit container from covering this one.
+  else if (container === 'container') transaction.create(path, data, { mode: 'container' }).check(path);
   else transaction.create(path, data, { ttlMs: wanted?.ttlMs });
 }
 

@@ -1,4 +1,5 @@
 import { lockEntryOf } from '@zkl/wire/internal';
+import { isAssignment, WORKERS } from '../assignment-mark.js';
 import { ELECTION_MARK } from '../election-mark.js';
 import type { ExistsAnswer, NodeAnswer, ReadError } from '../reads.js';
 import { kindOfPrefix, PERMIT_KIND, type LockKind } from './lock-kinds.js';
@@ -35,10 +36,6 @@ export const SCHEDULE_MARK = 'schedule';
 /** The name of the child of a job that has {@link SCHEDULE_MARK}. */
 export const JOB_QUEUE = 'runners';
 
-/** The parent of the workers that share partitions, and how its value begins. */
-const WORKERS_SUFFIX = '/workers';
-const ASSIGNMENT_START = '{"assignment":{';
-
 interface Znodes {
   exists(path: string): ExistsAnswer | ReadError;
   get(path: string): NodeAnswer | ReadError;
@@ -60,9 +57,8 @@ export function isJobQueue(state: Znodes, path: string): boolean {
 /** Whether a container's value is the SDK's own, which is meant to be deleted with it. */
 export function hasRecipeValue(state: Znodes, path: string): boolean {
   if (hasMark(state, path, ELECTION_MARK) || isJobQueue(state, path)) return true;
-  const workers = path.endsWith(WORKERS_SUFFIX) ? state.get(path) : undefined;
-  const start = workers?.kind === 'node' ? workers.data?.subarray(0, ASSIGNMENT_START.length) : undefined;
-  return String.fromCharCode(...(start ?? [])) === ASSIGNMENT_START;
+  const workers = path.endsWith(`/${WORKERS}`) ? state.get(path) : undefined;
+  return workers?.kind === 'node' && isAssignment(workers.data);
 }
 
 function hasMark(state: Znodes, path: string, mark: string): boolean {

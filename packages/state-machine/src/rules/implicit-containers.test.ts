@@ -98,3 +98,87 @@ it.each<[string, TransactionOperation[], number]>([
   expect(feeder.apply(INITIALIZE)).toMatchObject({ created: false });
   expect(survives(feeder, () => feeder.apply(set('/a')))).toBe(false);
 });
+
+describe('from feature level 8, a container that was created at level 6', () => {
+  const ASSIGNMENT = '{"assignment":{"a":["0"]}}';
+  const setTo = (text: string, path = '/a') => ({ ...set(path), data: bytesOf(text) });
+
+  /** A lock is held at `path`. It gets `before` as its value, and then the level rises. */
+  function held(before: string | undefined, path = '/a', initial: string | null = null) {
+    const feeder = new Feeder();
+    feeder.raiseLevel(6);
+    const session = feeder.open();
+    feeder.apply(
+      transaction({ ...container(path), data: initial === null ? null : bytesOf(initial) }, IMPLICIT_MARKER),
+    );
+    feeder.make(`${path}/x`, 'ephemeral', session);
+    if (before !== undefined) feeder.apply(setTo(before, path));
+    feeder.raiseLevel(8);
+    return { feeder, session };
+  }
+
+  function outlastsCleanup(feeder: Feeder, path = '/a'): boolean {
+    expect(feeder.machine.exists(path)).toMatchObject({ stat: { numChildren: 0 } });
+    feeder.apply({ kind: 'reap', nodes: feeder.machine.emptyContainers(10) });
+    return isThere(feeder, path);
+  }
+
+  it.each<[string, (lock: ReturnType<typeof held>) => unknown]>([
+    ['a delete', ({ feeder }) => feeder.apply(remove('/a/x'))],
+    ['a transaction', ({ feeder }) => feeder.apply(transaction(remove('/a/x')))],
+    ['a recursive delete', ({ feeder }) => feeder.apply({ ...remove('/a/x'), kind: 'deleteRecursive' })],
+    ['the end of a session', ({ feeder, session }) => feeder.apply({ kind: 'sessionsExpire', sessions: [session] })],
+  ])('keeps a value from before the raise when %s removes its last child', (_, release) => {
+    const lock = held('mine');
+    release(lock);
+    expect(outlastsCleanup(lock.feeder)).toBe(true);
+  });
+
+  it('keeps a value that is set after the leader has chosen it for the cleanup', () => {
+    const feeder = emptied(undefined, 6);
+    feeder.raiseLevel(8);
+    expect(survives(feeder, () => feeder.apply(setTo('mine')))).toBe(true);
+  });
+
+  it.each([
+    ['/a', null, undefined, false],
+    ['/a', null, '', false],
+    ['/a', 'election', undefined, false],
+    ['/workers', null, ASSIGNMENT, false],
+    ['/workers', null, '{"count":3}', true],
+    ['/a', null, ASSIGNMENT, true],
+  ])('at %s, created with %j and set to %j, stays: %s', (path, initial, value, stays) => {
+    const { feeder } = held(value, path, initial);
+    feeder.apply(remove(`${path}/x`));
+    expect(outlastsCleanup(feeder, path)).toBe(stays);
+  });
+
+  it.each([[setTo('other')], [remove('/a/x')], [{ ...remove('/a'), kind: 'deleteRecursive' } as const]])(
+    'is restored by a rollback: %#',
+    async (step) => {
+      const { feeder } = held('mine');
+      const unchanged = await digestAfter(feeder, 1);
+      expect(feeder.apply(transaction(step, get('/missing')))).toMatchObject({ committed: false });
+      expect(feeder.machine.digest).toBe(unchanged);
+    },
+  );
+
+  it('is in a snapshot as it was when the snapshot began', async () => {
+    const [{ feeder }, copy] = [held('mine'), new Feeder()];
+    const [snapshot, { digest }] = [feeder.machine.snapshot(), feeder.machine];
+    feeder.apply(remove('/a/x'));
+    await copy.machine.restore(stream(snapshot));
+    expect(copy.machine.digest).toBe(digest);
+  });
+});
+
+it.each([
+  [7, ['/a']],
+  [8, []],
+])('a container that a caller asks for at level %i is deleted with a set value, and reported as %j', (level, paths) => {
+  const feeder = emptied([container('/a')], level);
+  const reported: string[] = [];
+  feeder.machine.onValueReaped = (path) => reported.push(path);
+  expect(survives(feeder, () => feeder.apply({ ...set('/a'), data: bytesOf('mine') }))).toBe(false);
+  expect(reported).toEqual(paths);
+});

@@ -12,13 +12,14 @@ import {
 } from '@zkl/wire';
 import type { ColumnStore } from '../store/column-store.js';
 import { joinWords } from '../store/node-fields.js';
+import { ORIGIN_UNKNOWN } from '../store/node-extras.js';
 import { secretWord } from '../store/session-table.js';
 import { NO_SLOT } from '../store/slot-index.js';
 import type { Rules } from './rules.js';
 import { errorAt, zxidOf, type TreeWriter } from './tree-writer.js';
 import type { Moment } from '../store/znode-store.js';
 
-/** Is called during a `reap`, just before it removes a container that has a value. */
+/** Is called during a `reap`, just before it removes a container of unknown origin with a value. */
 export type BeforeValueReaped = (path: string) => void;
 
 /**
@@ -120,7 +121,7 @@ export class SessionApplier {
       const counter = cursor.uint32();
       if (node === undefined || node === NO_SLOT || !this.#store.wasCreatedBy(node, epoch, counter)) continue;
       if (!this.#isExpired(node, nowMs)) continue;
-      if (this.#store.extras.mode(node) === MODE_CONTAINER && this.#store.dataLength(node) > 0)
+      if (this.#store.extras.originOf(node) === ORIGIN_UNKNOWN && this.#store.dataLength(node) > 0)
         this.#beforeValueReaped(readUtf8(cursor.bytes, start, end));
       this.#writer.removeNode(node, moment);
       count++;

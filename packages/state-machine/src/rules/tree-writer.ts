@@ -25,10 +25,12 @@ import {
   type Zxid,
 } from '@zkl/wire';
 import { LEVEL_OF_IMPLICIT_CONTAINERS, LEVEL_OF_LASTING_VALUES } from '@zkl/wire/internal';
+import { isAssignment, WORKERS } from '../assignment-mark.js';
 import { PathBuilder, type ChangeRecorder } from '../history/change-recorder.js';
 import type { StoredAcl } from '../store/acl-table.js';
 import type { ColumnStore } from '../store/column-store.js';
 import type { StateLimits } from '../limits.js';
+import { ORIGIN_EXPLICIT, ORIGIN_IMPLICIT, ORIGIN_UNKNOWN } from '../store/node-extras.js';
 import { highWord, lowWord } from '../store/node-fields.js';
 import { copyBytes } from '../store/node-table.js';
 import { NO_SLOT } from '../store/slot-index.js';
@@ -218,14 +220,27 @@ export class TreeWriter {
 
   #setMode(node: number, { mode, ttlMs }: CommandReader, sessionEpoch: number, sessionCounter: number): void {
     if (isEphemeralMode(mode)) this.#store.setMode(node, MODE_EPHEMERAL, sessionEpoch, sessionCounter);
-    else if (mode === MODE_CONTAINER) this.#store.setMode(node, MODE_CONTAINER, 0, 0);
+    else if (mode === MODE_CONTAINER)
+      this.#store.setMode(node, MODE_CONTAINER, this.#keepsValues ? ORIGIN_EXPLICIT : ORIGIN_UNKNOWN, 0);
     else if (mode >= MODE_TTL) this.#store.setMode(node, MODE_TTL, lowWord(ttlMs), highWord(ttlMs));
   }
 
   /** Marks containers that the current transaction has just created. */
   markImplicit(containers: readonly number[]): void {
     if (this.#rules.current.level < LEVEL_OF_IMPLICIT_CONTAINERS) return;
-    for (const node of containers) this.#store.extras.setImplicit(node);
+    for (const node of containers) this.#store.extras.setContainer(node, ORIGIN_IMPLICIT);
+  }
+
+  /**
+   * Makes a container of unknown origin persistent if a caller has set its value, because it may be
+   * a recipe's path. Called after a set, and, for a value that was set before the feature level
+   * rose, when the last child is removed. Only then can the cleanup choose the container.
+   */
+  #keepSetValue(node: number): void {
+    const store = this.#store;
+    if (store.extras.originOf(node) !== ORIGIN_UNKNOWN || !this.#keepsValues) return;
+    if (store.version(node) === 0 || store.dataLength(node) === 0) return;
+    if (store.name(node) !== WORKERS || !isAssignment(store.data(node))) store.makePersistent(node);
   }
 
   /**
@@ -303,6 +318,7 @@ export class TreeWriter {
       store.setData(node, bytes, dataStart, dataLength, moment);
       recorder.set(node);
     }
+    this.#keepSetValue(node);
     return node;
   }
 
@@ -313,7 +329,7 @@ export class TreeWriter {
     if (this.#store.childCount(node) !== 0) return this.refuse('NOT_EMPTY', reader, moment);
     if (this.#isProtected(node)) return this.refuse('NO_AUTH', reader, moment);
     this.#recorder?.beforeRemove(node, this.#at(reader.bytes, reader.pathStart, reader.pathEnd), moment);
-    this.#store.remove(node, moment);
+    this.#remove(node, moment);
     return { kind: 'deleted', zxid: zxidOf(moment) };
   }
 
@@ -360,7 +376,13 @@ export class TreeWriter {
   /** Removes a childless znode without any check, and records the change. */
   removeNode(node: number, moment: Moment): void {
     if (this.#recorder !== undefined) this.#recorder.beforeRemove(node, this.#pathBuilder.build(node), moment);
+    this.#remove(node, moment);
+  }
+
+  #remove(node: number, moment: Moment): void {
+    const parent = this.#store.parentOf(node);
     this.#store.remove(node, moment);
+    if (this.#store.childCount(parent) === 0) this.#keepSetValue(parent);
   }
 
   /**

@@ -143,16 +143,14 @@ export class ColumnStore implements ZnodeStore {
 
   /** Makes an implicit container persistent, and leaves any other znode as it is. */
   keep(node: number): void {
-    if (!this.extras.isImplicit(node)) return;
-    this.#beforeChange?.(node, true);
-    this.#undo?.onKeep(node);
-    this.extras.clearMode(node);
+    if (this.extras.isImplicit(node)) this.makePersistent(node);
   }
 
-  /** Makes any container persistent. A transaction cannot undo this. */
+  /** Makes any container persistent, and leaves any other znode as it is. */
   makePersistent(node: number): void {
     if (this.extras.mode(node) !== MODE_CONTAINER) return;
     this.#beforeChange?.(node, true);
+    this.#undo?.onKeep(node);
     this.extras.clearMode(node);
   }
 
@@ -352,6 +350,10 @@ export class ColumnStore implements ZnodeStore {
 
   version(node: number): number {
     return this.table.rows.get(node, f.VERSION);
+  }
+
+  parentOf(node: number): number {
+    return this.table.rows.get(node, f.PARENT);
   }
 
   childCount(node: number): number {

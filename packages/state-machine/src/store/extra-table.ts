@@ -9,8 +9,8 @@ export const NODE = 0;
 /** ZooKeeper's create mode without the sequential flag: 1 ephemeral, 4 container, 5 TTL. */
 export const MODE = 1;
 /**
- * The owning session's epoch and counter, the two words of the TTL, or 1 and 0 for an implicit
- * container. Part of the state's hash, like MODE.
+ * The owning session's epoch and counter, the two words of the TTL, or a container's origin
+ * and 0. Part of the state's hash, like MODE.
  */
 export const PARAM_A = 2;
 export const PARAM_B = 3;

@@ -16,8 +16,14 @@ const TTL_RECHECK_MS = 1_000;
  * unknown, so each must be examined once.
  */
 const TTL_CHECKS_MAX = 20_000;
-/** The first parameter of an implicit container's mode. That of any other container is 0. */
-const IMPLICIT = 1;
+
+// The first parameter of a container's mode says who has created it.
+/** A recipe or a caller: it is from below feature level 7, or was not marked at that level. */
+export const ORIGIN_UNKNOWN = 0;
+/** A recipe, as a missing part of its path. */
+export const ORIGIN_IMPLICIT = 1;
+/** A caller that asked for a container, from feature level 8 on. */
+export const ORIGIN_EXPLICIT = 2;
 
 /**
  * Manages ephemeral, container and TTL znodes, and indexes them so that a session's ephemerals,
@@ -72,15 +78,20 @@ export class NodeExtras {
     this.table.rows.free(slot);
   }
 
-  /** Makes a znode an implicit container. A snapshot in progress must have saved it already. */
-  setImplicit(node: number): void {
+  /** Makes a znode a container. A snapshot in progress must have saved it already. */
+  setContainer(node: number, origin: number): void {
     if (this.mode(node) !== 0) this.clearMode(node);
-    this.setMode(node, MODE_CONTAINER, IMPLICIT, 0);
+    this.setMode(node, MODE_CONTAINER, origin, 0);
+  }
+
+  /** Who has created a container. Undefined for any other znode. */
+  originOf(node: number): number | undefined {
+    return this.mode(node) === MODE_CONTAINER ? this.params(node)[0] : undefined;
   }
 
   /** Whether a znode is a container that a recipe has created, and that no user has written to. */
   isImplicit(node: number): boolean {
-    return this.mode(node) === MODE_CONTAINER && this.params(node)[0] === IMPLICIT;
+    return this.originOf(node) === ORIGIN_IMPLICIT;
   }
 
   /** Updates the list of empty containers after a child of this znode was created or deleted. */

@@ -16,7 +16,7 @@ type Change =
   | ({ readonly kind: 'family' } & Family)
   | ({ readonly kind: 'inserted'; readonly slot: number } & Family)
   | { readonly kind: 'set'; readonly slot: number; readonly words: readonly number[]; readonly value: Uint8Array }
-  | { readonly kind: 'kept'; readonly slot: number }
+  | { readonly kind: 'kept'; readonly slot: number; readonly origin: number }
   | ({ readonly kind: 'removed'; readonly node: RemovedNode } & Family);
 
 /**
@@ -54,9 +54,9 @@ export class UndoLog implements Journal {
     this.#note({ kind: 'set', slot, words: this.#words(slot, f.DATA, f.DATA_WORDS), value }, value.length);
   }
 
-  /** Records that an implicit container becomes persistent. */
+  /** Records that a container becomes persistent. */
   onKeep(slot: number): void {
-    this.#changes.push({ kind: 'kept', slot });
+    this.#changes.push({ kind: 'kept', slot, origin: this.#store.extras.originOf(slot)! });
   }
 
   onRemove(slot: number, parent: number): void {
@@ -92,7 +92,7 @@ export class UndoLog implements Journal {
           store.undoSet(change.slot, change.words, change.value);
           break;
         case 'kept':
-          store.extras.setImplicit(change.slot);
+          store.extras.setContainer(change.slot, change.origin);
           break;
         case 'removed':
           store.undoRemove(change.node, change.parent, change.words);

@@ -34,6 +34,8 @@ interface ModelNode {
   readonly children: Set<string>;
   kind: 'plain' | 'ephemeral' | 'container' | 'ttl';
   readonly ttlMs: number;
+  /** Whether it was created below feature level 8. */
+  isOld?: boolean;
   quota: Quota | undefined;
   acl: Acl;
 }
@@ -366,6 +368,7 @@ export class Model {
     const parent = this.nodes.get(parentOf(path))!;
     const stat = { ...statAt(now.zxid, now.timeMs, data?.length ?? 0), ephemeralOwner: more.owner };
     this.nodes.set(path, nodeOf(data === null ? null : data.slice(), stat, more.kind, more.ttlMs, more.acl));
+    this.nodes.get(path)!.isOld = this.#level < 8;
     parent.children.add(path.slice(path.lastIndexOf('/') + 1));
     parent.creates += 1;
     touchParent(parent, now.zxid);
@@ -391,6 +394,13 @@ export class Model {
     const dataLength = data?.length ?? 0;
     node.stat = { ...node.stat, version: node.stat.version + 1, mzxid: now.zxid, mtimeMs: now.timeMs, dataLength };
     this.#record('set', path, now, node.stat, node.data, previous);
+    this.#keepSetValue(node);
+  }
+
+  /** No generated path is that of a partitions' assignment. */
+  #keepSetValue(node: ModelNode): void {
+    const hasSetValue = node.stat.version !== 0 && node.stat.dataLength > 0;
+    if (this.#level >= 8 && node.kind === 'container' && node.isOld === true && hasSetValue) node.kind = 'plain';
   }
 
   #remove(path: string, now: Now): void {
@@ -400,6 +410,7 @@ export class Model {
     this.nodes.delete(path);
     parent.children.delete(path.slice(path.lastIndexOf('/') + 1));
     touchParent(parent, now.zxid);
+    if (parent.children.size === 0) this.#keepSetValue(parent);
   }
 
   #record(

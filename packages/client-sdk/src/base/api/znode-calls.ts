@@ -84,8 +84,8 @@ export interface ZnodeCalls {
    *
    * @throws {@link ZklError} `NO_NODE` (an ancestor above the caller's grant does not exist),
    *   `NO_CHILDREN_FOR_EPHEMERALS`, `BAD_ARGUMENTS`, `VALUE_TOO_LARGE`,
-   *   `NODE_EXISTS` (the znode is of another kind), `UNIMPLEMENTED` (`ttlMs` below feature level 8),
-   *   and the common errors.
+   *   `NODE_EXISTS` (the znode is of another kind), `UNIMPLEMENTED` (`ttlMs` below feature
+   *   level 8), and the common errors.
    */
   put(path: string, data: DataInput, options?: PutOptions): Promise<PutResult>;
   /**

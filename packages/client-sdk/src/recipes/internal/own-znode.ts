@@ -42,7 +42,7 @@ export async function ensureFolder(
 /**
  * The ways to create a container, each of which needs fewer rights than the one before. `ifAbsent`
  * needs the right to read, which the producer of a queue may not have. An implicit container needs
- * the right to check that the root exists, which every grant gives except `write` at the root.
+ * the right to check that the root exists, which servers of 0.13 deny to `write` at the root.
  */
 const CONTAINER_OPTIONS: readonly CreateOptions[] = [
   { ...IMPLICIT_CONTAINER, ifAbsent: true },

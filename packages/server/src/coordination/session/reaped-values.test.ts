@@ -47,7 +47,7 @@ it('names what is deleted when the proposal is applied, and never the value', as
   server.apply(set('/set-late', 'secret'));
   server.commit();
   expect(paths()).toEqual(['/created', '/set-late']);
-  expect(lines[0]!.message).toMatch(/"\/created".*persistent child/);
+  expect(lines[0]!.message).toMatch(/"\/created".*zkl level --now/);
   expect(JSON.stringify(lines)).not.toContain('secret');
 });
 

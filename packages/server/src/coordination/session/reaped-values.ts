@@ -4,13 +4,11 @@ import type { Logger } from '../../base/logger.js';
 const PERIOD_MS = 60_000;
 /** The most paths that are logged in one period. Further deletions are only counted. */
 const PATHS_MAX = 10;
-const REMEDY =
-  'To keep a value, write it again with put. If the path has become a container again, also create a ' +
-  'persistent child, such as "keep"; for a group or a service, use another path instead';
+const REMEDY = 'To keep such values, raise the feature level with "zkl level --now", and write this one again with put';
 
 /**
- * Warns when a container is deleted with a value, because its writer may not know that the path is
- * a container. Every server applies the deletion, and only the leader logs it.
+ * Warns when a container from below feature level 8 is deleted with a value, because it may be a
+ * recipe's path. Every server applies the deletion, and only the leader logs it.
  */
 export class ReapedValues {
   readonly #logger: Logger;

@@ -49,6 +49,8 @@ export class GrantTree {
     let node = this.#root;
     let { rights } = node;
     if (start >= end || bytes[start] !== SLASH) return rights;
+    // Every grant must allow the step that marks implicit containers.
+    if (end - start === 1 && rights !== 0) return rights | EXISTS;
     for (let at = start + 1; node.children !== undefined; at++) {
       if (at >= end) return rights | EXISTS;
       const first = at;

@@ -151,7 +151,7 @@ describe('grants', () => {
         expect(caller.mayAt(PATH_RIGHTS[right], path)).toBe(has(right));
       }
       expect(caller.mayAt(EXISTS, path)).toBe(
-        has('read') || grants.some((one) => one.path !== path && covers(path, one.path)),
+        has('read') || grants.some((one) => path === '/' || (one.path !== path && covers(path, one.path))),
       );
       expect(caller.meets('any grant')).toBe(grants.length > 0);
       expect(caller.meets('write somewhere')).toBe(grants.some(({ right }) => right !== 'read'));

@@ -3,7 +3,8 @@ export const READ = 1;
 export const WRITE = 2;
 export const ADMIN = 4;
 /**
- * The right to check whether a znode exists. Implied by `read`, and by any grant on a descendant.
+ * The right to check whether a znode exists. Implied by `read`, by any grant on a descendant, and
+ * for the root by any grant.
  */
 export const EXISTS = 8;
 
