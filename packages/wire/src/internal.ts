@@ -12,7 +12,7 @@ export {
   LEVEL_OF_LASTING_VALUES,
 } from './levels.js';
 export { withoutQuotaMark, withQuotaMark } from './keeps-quotas.js';
-export { KIND_PUT_WITH_TTL } from './command-layout.js';
+export { KIND_KEEPS_QUOTAS, KIND_PUT_WITH_TTL } from './command-layout.js';
 export { SERVER_REMOVED } from './error-codes.js';
 export { misplacedArgument } from './misplaced-argument.js';
 export { mayHoldSecret } from './may-hold-secret.js';
