@@ -1471,7 +1471,8 @@ export const ZnodeService: GenService<{
   },
   /**
    * Sets the data of a znode, or creates it as a persistent znode with its missing parents, in one
-   * atomic write: see CreateRequest.parents.
+   * atomic write: see CreateRequest.parents. From feature level 8, it fails with NODE_EXISTS for an
+   * ephemeral or TTL znode, with which the value would vanish. Set updates such a znode.
    *
    * @generated from rpc zkl.v1.ZnodeService.Put
    */
