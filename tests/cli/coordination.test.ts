@@ -145,6 +145,14 @@ describe('transactions', () => {
     expect(failed.stderr).toMatch(
       /^BAD_VERSION {2}a step failed\n {2}set \/t z -> ok\n {2}check \/t 7 -> BAD_VERSION\n {2}delete \/t\/a -> not applied\n {2}effect {2}none: it was ordered at zxid 0x/,
     );
+    const unless = ['txn', 'compare value /t = other', 'set /t y'];
+    const lost = await one(unless);
+    expect([lost.code, lost.stdout]).toEqual([1, '']);
+    expect(lost.stderr).toMatch(/^BAD_VERSION {2}a comparison was false.*\n {2}effect {2}none/);
+    expect((await one([...unless, '--json'])).json()).toMatchObject([
+      { ok: false, committed: false, error: { code: 'BAD_VERSION' } },
+    ]);
+    expect((await one([...unless, 'else'])).code).toBe(0);
     expect((await one(['get', '/t', '--raw'])).stdout).toBe('x');
   });
 

@@ -162,6 +162,19 @@ describe('client calls', () => {
     expect(branch).toMatchObject({ branch: 'else', committed: true, results: [{ kind: 'existed' }, { deleted: 3 }] });
   });
 
+  it('commit() rejects a false comparison, unless the transaction has an otherwise', async () => {
+    const { stat } = await client.put('/shop/stock', '10');
+    await using shop = cluster.client({ chroot: '/shop' });
+    const selling = () => shop.transaction().when('/stock', { mzxid: stat.mzxid }).set('/stock', '9');
+    expect(await selling().commit()).toMatchObject({ branch: 'then' });
+    const lost = { code: 'BAD_VERSION', outcome: 'rejected', retryable: false };
+    expect(await failure(selling().commit())).toMatchObject({ ...lost, path: '/stock' });
+    expect(await failure(selling().when('/', { exists: true }).commit())).toMatchObject({ ...lost, path: undefined });
+    expect(await selling().run()).toMatchObject({ branch: 'else' });
+    expect(await selling().otherwise().commit()).toMatchObject({ branch: 'else' });
+    expect((await shop.get('/stock')).stat.version).toBe(1);
+  });
+
   it('multiRead reads several znodes from one consistent state', async () => {
     await client.create('/multi', 'x');
     await client.create('/multi/a');

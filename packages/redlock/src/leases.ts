@@ -214,7 +214,7 @@ export class Leases {
       if (ttlMs === oldTtlMs) transaction.set(path, data);
       else transaction.delete(path).create(path, data, { mode: 'ttl', ttlMs });
     }
-    return (await transaction.commit(call)).branch === 'then';
+    return (await transaction.otherwise().commit(call)).branch === 'then';
   }
 
   /**
@@ -243,7 +243,8 @@ export class Leases {
         tokenData ??= dataOf(ttlMs, attempt.token);
         const transaction = this.#client.transaction();
         for (const path of paths) transaction.when(path, { value: data }).set(path, tokenData);
-        if ((await transaction.commit()).branch === 'else') throw new Taken('The lock expired while it was acquired.');
+        if ((await transaction.otherwise().commit()).branch === 'else')
+          throw new Taken('The lock expired while it was acquired.');
       }
       return attempt;
     } catch (error) {
@@ -325,6 +326,6 @@ export class Leases {
   }
 
   async #remove(path: string, condition: Parameters<Transaction['when']>[1]): Promise<boolean> {
-    return (await this.#client.transaction().when(path, condition).delete(path).commit()).branch === 'then';
+    return (await this.#client.transaction().when(path, condition).delete(path).otherwise().commit()).branch === 'then';
   }
 }

@@ -85,7 +85,7 @@ async function commit(client: Client, batch: readonly Step[], options: WriteOpti
   for (const { path, current, since } of batch) if (current) transaction.when(path, { mzxid: ['<', since + 1n] });
   for (const step of batch) addOperation(transaction, step);
   try {
-    const { branch, zxid } = await transaction.commit(call);
+    const { branch, zxid } = await transaction.otherwise().commit(call);
     if (branch === 'then') return onCommitted(batch.length, zxid);
   } catch (error) {
     if (!isZklError(error)) throw error;

@@ -126,7 +126,7 @@ async function withToken(
     const transaction = addStep(calls.transaction());
     if (seen === undefined) transaction.when(tokenPath, { exists: false }).create(tokenPath, text);
     else transaction.when(tokenPath, { mzxid: seen.stat.mzxid }).set(tokenPath, text);
-    const { branch, results } = await transaction.commit();
+    const { branch, results } = await transaction.otherwise().commit();
     if (branch === 'then') return results[0];
   }
 }

@@ -132,7 +132,7 @@ class Turns {
       // The turn is overdue. Only one client can replace it; the others see the new turn when they
       // retry.
       const next = this.#calls.transaction().when(path, { czxid: stat.czxid }).delete(path);
-      const { branch, zxid } = await next.create(path, null, { mode: 'ttl', ttlMs }).commit(call);
+      const { branch, zxid } = await next.create(path, null, { mode: 'ttl', ttlMs }).otherwise().commit(call);
       if (branch === 'else') continue;
       this.#last = { czxid: zxid, at: performance.now() };
       return zxid;

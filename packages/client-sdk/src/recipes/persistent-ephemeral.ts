@@ -72,7 +72,7 @@ export class PersistentEphemeral implements AsyncDisposable {
     const own = this.#own;
     if (this.#session === undefined || own === undefined) return;
     try {
-      await this.#session.transaction().when(own.path, { czxid: own.czxid }).set(own.path, data).commit();
+      await this.#session.transaction().when(own.path, { czxid: own.czxid }).set(own.path, data).otherwise().commit();
     } catch (error) {
       if (!isZklError(error, 'SESSION_EXPIRED')) throw error;
     }
@@ -160,7 +160,7 @@ export class PersistentEphemeral implements AsyncDisposable {
     // After an outage, the cluster expires the old sessions of all processes at the same moment.
     // Replacing the znode before that, in one transaction, leaves no state in which it is missing.
     const replacing = session.transaction().when(path, { czxid: stat.czxid }).delete(path);
-    const { branch, zxid } = await replacing.create(path, data, { mode: 'ephemeral' }).commit(PATIENTLY);
+    const { branch, zxid } = await replacing.create(path, data, { mode: 'ephemeral' }).otherwise().commit(PATIENTLY);
     return branch === 'then' ? zxid : undefined;
   }
 }

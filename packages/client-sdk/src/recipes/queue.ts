@@ -255,7 +255,7 @@ class ClaimedItem extends SignalCarrier implements QueueItem {
   async acknowledge(): Promise<void> {
     const { path, czxid } = this.#claim;
     const acknowledging = this.#session.transaction().when(path, { czxid }).delete(path).delete(this.#item);
-    const { branch } = await handOver(this.#session, this.#item, () => acknowledging.commit(PATIENTLY));
+    const { branch } = await handOver(this.#session, this.#item, () => acknowledging.otherwise().commit(PATIENTLY));
     if (branch === 'else') throw lostClaimError(path);
     this.#acknowledged = true;
     await this.#holding.release();

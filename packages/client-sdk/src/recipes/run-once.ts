@@ -178,7 +178,7 @@ async function isDone(session: Session, done: string, signal: AbortSignal): Prom
 async function record(session: Session, { path, czxid }: OwnZnode, done: string, keepMs: number): Promise<void> {
   const { branch } = await withFolder(session, done, () => {
     const recording = session.transaction().when(path, { czxid });
-    return recording.create(done, String(czxid), { mode: 'ttl', ttlMs: keepMs }).commit(PATIENTLY);
+    return recording.create(done, String(czxid), { mode: 'ttl', ttlMs: keepMs }).otherwise().commit(PATIENTLY);
   });
   if (branch === 'else') throw lostError(path);
 }

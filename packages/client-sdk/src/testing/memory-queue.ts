@@ -109,6 +109,7 @@ export class MemoryQueue {
       create: step((path: string) => results.push({ kind: 'created', path: this.add(path.split('/').at(-1)) })),
       set: step(() => (isSet = true)),
       delete: step((path: string) => this.delete(path, isSet)),
+      otherwise: () => steps,
       commit,
       run: commit,
     };

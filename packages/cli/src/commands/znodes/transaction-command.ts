@@ -32,9 +32,9 @@ export const transactionCommand: CommandSpec = defineCommand({
   summary: 'apply several writes atomically, at one zxid',
   teaches:
     'A transaction starts with optional comparisons. If all of them are true, the steps that ' +
-    'follow run; otherwise the steps after `else` run. If a step fails (for example a check, or ' +
-    'creating a znode that exists), no step takes effect. So `compare` selects a branch, while ' +
-    '`check` can fail the transaction. Separate statements with `;`, or quote each statement, or ' +
+    'follow run; otherwise the steps after `else` run, and without `else` the transaction fails ' +
+    'with BAD_VERSION. If a step fails (for example a check, or creating a znode that exists), ' +
+    'no step takes effect. Separate statements with `;`, or quote each statement, or ' +
     '(outside the shell) pass them on standard input, one per line. The statements are: ' +
     `${transactionUsage.join(' | ')}.`,
   examples: [
@@ -97,7 +97,7 @@ function stepsOf(lines: readonly TransactionLine[], branch: TransactionResult['b
   return (branch === 'then' ? lines.slice(0, end) : lines.slice(end + 1)).filter(({ kind }) => kind === 'step');
 }
 
-/** @returns The exit code when a step failed. */
+/** @returns The exit code when the transaction failed. */
 async function show(
   context: Context,
   statements: readonly TransactionLine[],
@@ -105,7 +105,9 @@ async function show(
   elapsedMs: number,
 ): Promise<number | undefined> {
   const { output } = context;
-  const { branch, committed, results } = result;
+  const { branch, results } = result;
+  const hasNoBranch = branch === 'else' && !statements.some(({ kind }) => kind === 'else');
+  const committed = result.committed && !hasNoBranch;
   const facts = { ...attribution(result), elapsedMs };
   const object = { command: 'txn', branch, committed, results: results.map(jsonStep) };
   const steps = stepsOf(statements, branch);
@@ -121,18 +123,18 @@ async function show(
     return undefined;
   }
   const failed = results.find((step) => step.kind === 'failed');
-  const code = failed?.kind === 'failed' ? failed.code : 'RUNTIME_INCONSISTENCY';
+  const code = failed?.kind === 'failed' ? failed.code : hasNoBranch ? 'BAD_VERSION' : 'RUNTIME_INCONSISTENCY';
   const effect = `none: it was ordered at zxid ${formatZxid(result.zxid)}, and no step of it took effect`;
   const error = {
     code,
-    message: 'a step of the transaction failed',
+    message: hasNoBranch ? 'a comparison of the transaction was false' : 'a step of the transaction failed',
     outcome: 'rejected',
     path: failed && pathOf(failed),
   };
   output.error({ ...object, error, ...jsonFacts(facts) }, () => {
     const { style } = output;
     return [
-      `${style.bad(code)}  a step${ofBranch} failed`,
+      `${style.bad(code)}  ${hasNoBranch ? 'a comparison was false, and there is no `else`' : `a step${ofBranch} failed`}`,
       ...lines(style),
       `  ${style.quiet('effect')}  ${effect}`,
     ].join('\n');

@@ -109,18 +109,18 @@ export interface Transaction extends TransactionSteps<Transaction> {
    * exist, every comparison other than `exists` is false.
    */
   when(path: string, condition: Condition): Transaction;
-  /** Starts the `else` branch. Can be called only once. */
+  /** Starts the `else` branch, which may be empty. Can be called only once. */
   otherwise(): Transaction;
   /**
    * Sends the transaction, and resolves when it is committed. It is applied exactly once.
    *
    * @throws {@link ZklError} the error of the first failed step, in which case no step was applied;
-   *   and the common errors.
+   *   `BAD_VERSION` if a comparison is false and there is no `otherwise`; and the common errors.
    */
   commit(options?: CallOptions): Promise<TransactionResult>;
   /**
-   * Like `commit`, but reports a failed step in the result (`committed: false`) instead of
-   * throwing.
+   * Like `commit`, but reports a false comparison (`branch: 'else'`) and a failed step
+   * (`committed: false`) in the result instead of throwing. Check both.
    *
    * @throws {@link ZklError} the common errors.
    */

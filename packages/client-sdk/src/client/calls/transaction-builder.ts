@@ -149,6 +149,7 @@ export class TransactionBuilder implements Transaction {
   }
 
   #requireCommitted(result: TransactionResult): TransactionResult {
+    if (result.branch === 'else' && this.#steps === this.#then) throw this.#comparisonError(result);
     if (result.committed) return result;
     const steps = result.branch === 'then' ? this.#then : this.#else;
     for (const [index, step] of result.results.entries()) {
@@ -186,6 +187,20 @@ export class TransactionBuilder implements Transaction {
     const command = { kind: 'transaction', compares: this.#compares, then: this.#then, else: this.#else } as const;
     const toResult = (reply: Reply, origin: Origin) => this.#toResult(reply, origin);
     return this.#caller.write(command, undefined, this.#bytes, toResult, options);
+  }
+
+  /** The reply does not say which comparison was false. */
+  #comparisonError({ zxid: at }: TransactionResult): Error {
+    const [first, ...others] = new Set(this.#compares.map(({ path }) => path));
+    const path = others.length === 0 ? this.#caller.unrooted(first!) : undefined;
+    return makeError({
+      code: 'BAD_VERSION',
+      message: `A comparison of the transaction${path === undefined ? '' : ` on ${path}`} was false, so no step was applied`,
+      hint: 'Read again, and retry. To get the branch as a result, call run(), or otherwise() before commit()',
+      outcome: 'rejected',
+      path,
+      zxid: at,
+    });
   }
 
   #add(operation: TransactionOperation): this {

@@ -113,7 +113,7 @@ export async function removeOwn(
 }
 
 function deletionOf(calls: Pick<Calls, 'transaction'>, { path, czxid }: OwnZnode): Transaction {
-  return calls.transaction().when(path, { czxid }).delete(path);
+  return calls.transaction().when(path, { czxid }).delete(path).otherwise();
 }
 
 /** The sessions in which `giveBack` has failed, so that a znode may still block other clients. */

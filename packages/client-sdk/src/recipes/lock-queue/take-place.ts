@@ -132,12 +132,13 @@ function joining(
     for (const above of missing) steps.create(above, null, { ...IMPLICIT_CONTAINER, ifAbsent: true });
     const mode = terms.setsFolderData === true ? CONTAINER : IMPLICIT_CONTAINER;
     steps.create(folder, terms.folderData ?? null, mode).create(path, data, SEQUENTIAL);
-    if (seen !== undefined) return steps;
+    if (seen !== undefined) return steps.otherwise();
     steps.otherwise();
   } else if (seen?.parent !== undefined) {
     steps.when(folder, { czxid: seen.parent.czxid }).when(folder, { cversion: seen.parent.cversion });
   }
-  return steps.exists(folder).create(path, data, SEQUENTIAL);
+  steps.exists(folder).create(path, data, SEQUENTIAL);
+  return seen === undefined ? steps : steps.otherwise();
 }
 
 function placeIn(

@@ -259,6 +259,7 @@ export class PartitionWorker<P> {
       .transaction()
       .when(path, { czxid })
       .set(path, this.#record(), { version: this.#znode.version++ })
+      .otherwise()
       .commit(PATIENTLY)
       .catch((error: unknown) => this.#end(error));
   }

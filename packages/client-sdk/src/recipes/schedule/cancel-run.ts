@@ -64,7 +64,7 @@ async function store(request: CancelRequest, znodes: JobZnodes, record: JobRecor
       const entry = `${path}/${RUNNERS}/${znodes.firstRunner}`;
       steps.when(entry, { czxid: znodes.token! }).set(entry, record.current.instance ?? null);
     }
-    return steps.set(path, JSON.stringify(record));
+    return steps.set(path, JSON.stringify(record)).otherwise();
   });
   return branch === 'then';
 }

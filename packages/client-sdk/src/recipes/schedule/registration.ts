@@ -77,7 +77,7 @@ export class Registration {
         mode: 'ephemeralSequential',
       });
     try {
-      const created = (await steps.commit(PATIENTLY)).results.at(-1);
+      const created = (await steps.otherwise().commit(PATIENTLY)).results.at(-1);
       this.#hasRegistered = true;
       this.#stored =
         created?.kind === 'created'

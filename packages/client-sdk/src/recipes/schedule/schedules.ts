@@ -115,7 +115,7 @@ export class Schedules {
       // The open run is in the record, where the instances look for the next attempt.
       const { branch } = await this.#command(name, asStep(call), (steps, path) => {
         steps.when(path, { mzxid }).when(path, { cversion });
-        return record === stored ? steps : steps.set(path, JSON.stringify(record));
+        return (record === stored ? steps : steps.set(path, JSON.stringify(record))).otherwise();
       });
       if (branch === 'then') return new Date(record.current!.scheduledAt);
     }
@@ -177,7 +177,8 @@ export class Schedules {
       steps
         .when(`${path}/${PAUSED}`, { czxid })
         .delete(`${path}/${PAUSED}`)
-        .create(`${path}/${RESUMED}`, JSON.stringify(pause), { sequential: true }),
+        .create(`${path}/${RESUMED}`, JSON.stringify(pause), { sequential: true })
+        .otherwise(),
     );
   }
 
@@ -207,7 +208,7 @@ export class Schedules {
         const { branch } = await this.#command(name, asStep(options), (steps) => {
           // A child that was created since the search may be another job.
           if (cversion !== undefined && racesLost < RACES_MAX) steps.when(path, { cversion });
-          return steps.delete(`${path}/${INSTANCES}`).delete(`${path}/${RUNNERS}`).deleteRecursive(path);
+          return steps.delete(`${path}/${INSTANCES}`).delete(`${path}/${RUNNERS}`).deleteRecursive(path).otherwise();
         });
         if (branch === 'then') return;
       } catch (cause) {

@@ -69,7 +69,7 @@ export class Turn {
     const options = { ...PATIENTLY, signal };
     const touching = this.session.transaction().when(path, { czxid }).set(path, this.#instance);
     const [{ results }, znodes] = await Promise.all([
-      touching.commit(options),
+      touching.otherwise().commit(options),
       readJob(this.session, this.#path, options),
     ]);
     const [touched] = results;
@@ -93,7 +93,7 @@ export class Turn {
     if (pauseId !== undefined) writing.when(`${path}/${PAUSED}`, { mzxid: BigInt(pauseId) });
     for (const { name } of pauses) writing.delete(`${path}/${name}`);
     if (requestedAt !== undefined) writing.delete(`${path}/${RUN_NOW}`);
-    return this.#noteWrite(await writing.commit(PATIENTLY));
+    return this.#noteWrite(await writing.otherwise().commit(PATIENTLY));
   }
 
   /** Whether an operator has cancelled the attempt of this turn. */
@@ -107,6 +107,7 @@ export class Turn {
   note(record: JobRecord): void {
     this.#write(record)
       .when(this.#path, { mzxid: this.#writtenAt })
+      .otherwise()
       .commit(PATIENTLY)
       .then((result) => this.#noteWrite(result))
       .catch(() => undefined);
@@ -114,7 +115,7 @@ export class Turn {
 
   /** Stores a success. It replaces a cancellation, which has come too late. */
   async saveSuccess(record: JobRecord): Promise<void> {
-    const { branch } = await this.#commitResult(() => this.#write(record));
+    const { branch } = await this.#commitResult(() => this.#write(record).otherwise());
     if (branch !== 'then') throw lostError(this.#path);
   }
 
@@ -159,7 +160,7 @@ export class Turn {
       if (stored?.runs.some((run) => run.outcome === 'succeeded' && isSameAttempt(run, started))) return;
       if (stored?.current === undefined || stored.current.token !== started.token) throw lostError(path);
       const writing = session.transaction().when(path, { mzxid: node.stat.mzxid }).set(path, JSON.stringify(record));
-      if ((await writing.commit(options)).branch === 'then') return;
+      if ((await writing.otherwise().commit(options)).branch === 'then') return;
     }
   }
 

@@ -80,7 +80,7 @@ export function replaceValue(
   data: Uint8Array | null,
 ): Promise<WriteOutcome> {
   const write = async (): Promise<boolean> =>
-    (await ifUnchanged(client, path, reviewed).set(path, data).commit()).branch === 'then';
+    (await ifUnchanged(client, path, reviewed).set(path, data).otherwise().commit()).branch === 'then';
   return attempt(path, write, () => hasData(client, path, data));
 }
 
@@ -105,7 +105,7 @@ export function deleteZnode(client: WriteClient, path: string, reviewed: Znode):
   const write = async (): Promise<boolean> => {
     const transaction = ifUnchanged(client, path, reviewed);
     const steps = reviewed.stat.numChildren > 0 ? transaction.deleteRecursive(path) : transaction.delete(path);
-    return (await steps.commit()).branch === 'then';
+    return (await steps.otherwise().commit()).branch === 'then';
   };
   return attempt(path, write, async () => (await client.exists(path, CHECK)) === undefined);
 }
