@@ -7,7 +7,7 @@
  * and so does the expiry of the holder's session. `contender.ts` implements the queue; this file
  * adds the public API and re-entrancy.
  */
-import { checkArguments, checkCallOptions } from '../base/options/call-arguments.js';
+import { checkArguments, checkCallOptions, checkTryArguments } from '../base/options/call-arguments.js';
 import { onlyKnown } from '../base/options/validate.js';
 import type { Session } from '../client/api/session.js';
 import { holdIfFree, untilFirst, type QueueTerms } from './lock-queue/contender.js';
@@ -90,7 +90,7 @@ export class Lock {
 
   /** Acquires the lock if it is free. Otherwise resolves with undefined, without queueing. */
   async tryAcquire(options: Pick<AcquireOptions, 'signal'> = {}): Promise<Holding | undefined> {
-    checkArguments('tryAcquire(options)', options, arguments[1]);
+    checkTryArguments('tryAcquire', options, arguments[1]);
     const { signal } = options;
     const again = this.#enter();
     if (again !== undefined) return again;

@@ -11,6 +11,7 @@ import { untilAborted } from './internal/until-aborted.js';
 import { renewedSessions } from './internal/renewed-sessions.js';
 import { closedError } from '../engine/work/drain.js';
 import { INTERNAL_CALL } from '../base/internal-call.js';
+import { requireData } from '../engine/codec/data.js';
 import { checkArguments } from '../base/options/call-arguments.js';
 
 /**
@@ -68,6 +69,7 @@ export class PersistentEphemeral implements AsyncDisposable {
    * another session owns at the same path.
    */
   async set(data: string): Promise<void> {
+    requireData(data, this.path);
     this.#data = data;
     const own = this.#own;
     if (this.#session === undefined || own === undefined) return;

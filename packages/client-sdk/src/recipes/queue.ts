@@ -1,6 +1,6 @@
 import type { Calls } from '../client/api/calls.js';
 import type { DataInput } from '../base/api/call-options.js';
-import { decodeText } from '../engine/codec/data.js';
+import { decodeText, requireData } from '../engine/codec/data.js';
 import type { ZklErrorCode } from '../base/api/error-code.js';
 import type { ChildrenPage } from '../base/api/results.js';
 import { makeError } from '../base/api/zkl-error.js';
@@ -67,6 +67,7 @@ interface FailedClaim {
 /** Appends an item to a queue. Needs no session. Resolves when the item is stored durably. */
 export async function enqueue(calls: Calls, path: string, data: DataInput): Promise<void> {
   checkArguments('enqueue(calls, path, data)', undefined, arguments[3]);
+  requireData(data, path);
   // The caller may reuse its buffer during the wait.
   const copy = data instanceof Uint8Array ? Uint8Array.prototype.slice.call(data) : data;
   const prefix = path + ITEM_PREFIX;

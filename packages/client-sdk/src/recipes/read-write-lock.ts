@@ -1,7 +1,7 @@
 import type { Session } from '../client/api/session.js';
 import { holdIfFree, untilFirst, type QueueTerms } from './lock-queue/contender.js';
 import type { AcquireOptions, Holding } from './internal/holding.js';
-import { checkArguments, refuseArguments } from '../base/options/call-arguments.js';
+import { checkArguments, checkTryArguments } from '../base/options/call-arguments.js';
 
 export type { AcquireOptions, Holding } from './internal/holding.js';
 
@@ -45,17 +45,15 @@ export class ReadWriteLock {
   }
 
   /** Acquires a read lock if no writer is in the queue. Otherwise resolves with undefined. */
-  tryAcquireRead(options: Pick<AcquireOptions, 'signal'> = {}): Promise<Holding | undefined> {
-    const refused = refuseArguments('tryAcquireRead(options)', options, arguments[1]);
-    if (refused !== undefined) return refused;
+  async tryAcquireRead(options: Pick<AcquireOptions, 'signal'> = {}): Promise<Holding | undefined> {
+    checkTryArguments('tryAcquireRead', options, arguments[1]);
     const { signal } = options;
     return holdIfFree(this.#session, this.#reader, signal);
   }
 
   /** Acquires the write lock if the queue is empty. Otherwise resolves with undefined. */
-  tryAcquireWrite(options: Pick<AcquireOptions, 'signal'> = {}): Promise<Holding | undefined> {
-    const refused = refuseArguments('tryAcquireWrite(options)', options, arguments[1]);
-    if (refused !== undefined) return refused;
+  async tryAcquireWrite(options: Pick<AcquireOptions, 'signal'> = {}): Promise<Holding | undefined> {
+    checkTryArguments('tryAcquireWrite', options, arguments[1]);
     const { signal } = options;
     return holdIfFree(this.#session, this.#writer, signal);
   }

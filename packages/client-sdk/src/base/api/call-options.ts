@@ -63,7 +63,7 @@ export interface CreateModeOptions {
 
 /**
  * Data to write. A string is encoded as UTF-8. Bytes are copied before the call returns, so you can
- * reuse the buffer immediately.
+ * reuse the buffer immediately. `undefined` is refused, except as the optional data of `create`.
  */
 export type DataInput = Uint8Array | string | null;
 

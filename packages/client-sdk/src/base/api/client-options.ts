@@ -32,8 +32,7 @@ export interface ClientLogFields {
    * - `duplicate_schedule`: `schedule` was called for a job that this client already has, so both
    *   functions take turns. Rename one, or after a hot reload close the old client first.
    * - `clock_skew`: a schedule found this machine's clock over a minute away from the leader's.
-   * - `suspicious_argument`: a session timeout looks like seconds, or a write's data is
-   *   `undefined`; once each.
+   * - `suspicious_argument`: a session timeout looks like seconds; once.
    * - `timeout_shortened`: the servers granted a shorter session timeout than was requested; once
    *   for each value.
    * - `waits_for_itself`: for `timeoutMs`, this process has run an election, a worker or an

@@ -18,6 +18,23 @@ export function checkCallOptions(call: string, options: unknown, names: readonly
 }
 
 /**
+ * Checks the arguments of a lock's method that does not wait. In Java and Curator it takes a
+ * timeout, so ignoring one would skip the caller's work.
+ *
+ * @throws {@link BadArgumentsError}
+ */
+export function checkTryArguments(call: string, options: object, extra: unknown): void {
+  checkArguments(`${call}(options)`, options, extra);
+  if ((options as { readonly timeoutMs?: unknown } | null)?.timeoutMs !== undefined)
+    throw badArguments(
+      `${call} does not wait, so it has no option "timeoutMs"`,
+      `Call ${call.replace('tryA', 'a')}({ timeoutMs }), which throws a TimeoutError`,
+    );
+  // A signal handler gets the name of the signal.
+  if (typeof options === 'object') checkCallOptions(call, options, []);
+}
+
+/**
  * Rejects a recipe's first argument unless it is an object, and has `method` if that is given.
  *
  * @throws {@link BadArgumentsError}

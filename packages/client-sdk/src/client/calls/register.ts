@@ -50,7 +50,7 @@ export class Register implements RegisterApi {
   }
 
   #encode(value: Uint8Array | string): Uint8Array {
-    const bytes = encodeData(value, this.#caller.clusterAccess.options.messageBytesMax, REGISTER_PATH);
+    const bytes = encodeData(value ?? null, this.#caller.clusterAccess.options.messageBytesMax, REGISTER_PATH);
     if (bytes === undefined) throw badArguments(`Invalid value: ${show(value)}`, 'Pass a string or a Uint8Array');
     return bytes;
   }

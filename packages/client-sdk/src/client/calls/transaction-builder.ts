@@ -14,13 +14,7 @@ import { checkArguments, checkCallOptions } from '../../base/options/call-argume
 import { INTERNALS, type Internals } from '../internals.js';
 import type { Caller } from '../../engine/caller.js';
 import type { DataInput } from '../../base/api/call-options.js';
-import {
-  reportUndefinedData,
-  requireIfAbsent,
-  requireSessionFor,
-  requireVersion,
-  resolveCreateMode,
-} from './znode-arguments.js';
+import { requireIfAbsent, requireSessionFor, requireVersion, resolveCreateMode } from './znode-arguments.js';
 import { decodeText, encodeData, ownBytes } from '../../engine/codec/data.js';
 import { expectKind, toStat } from '../../engine/codec/results.js';
 import { toBigint, toZxid } from '../../base/zxid.js';
@@ -70,6 +64,7 @@ export class TransactionBuilder implements Transaction {
     const isRelation = Array.isArray(given) && given.length === 2 && OPERATORS.includes(given[0] as string);
     const operator = isRelation ? (given[0] as Compare['operator']) : '=';
     const operand: unknown = isRelation ? given[1] : given;
+    if (operand === undefined) throw badArguments(`Invalid ${name}: undefined`, 'Pass the value to compare with', path);
     this.#compares.push(this.#compare(rooted, operator, name, operand));
     return this;
   }
@@ -80,7 +75,7 @@ export class TransactionBuilder implements Transaction {
     return this;
   }
 
-  create(path: string, data?: DataInput, options: TransactionCreateOptions = {}, extra?: unknown): Transaction {
+  create(path: string, data: DataInput = null, options: TransactionCreateOptions = {}, extra?: unknown): Transaction {
     // 0 is ZooKeeper's number for the default mode.
     checkArguments('create(path, data, options)', options || {}, extra);
     onlyKnown('create', options, ['mode', 'sequential', 'ttlMs', 'ifAbsent']);
@@ -103,7 +98,6 @@ export class TransactionBuilder implements Transaction {
   ): Transaction {
     checkArguments('set(path, data, options)', options, extra);
     const expectedVersion = versionOf(options);
-    if (data === undefined) reportUndefinedData(this.#caller, path);
     return this.#add({ kind: 'set', path: this.#rooted(path), data: this.#data(data, path), expectedVersion });
   }
 
@@ -219,7 +213,7 @@ export class TransactionBuilder implements Transaction {
     return this.#caller.rooted(requirePath(path, prefix));
   }
 
-  #data(data: DataInput | undefined, path: string): Uint8Array | null {
+  #data(data: DataInput, path: string): Uint8Array | null {
     const bytes = encodeData(data, this.#caller.clusterAccess.options.messageBytesMax, path) ?? null;
     this.#bytes += bytes?.byteLength ?? 0;
     return bytes;

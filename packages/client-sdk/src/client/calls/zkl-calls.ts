@@ -45,7 +45,6 @@ import { READ_OPTION_NAMES } from '../../base/options/read-options.js';
 import { checkArguments, refuseArguments, checkCallOptions, copyOptions } from '../../base/options/call-arguments.js';
 import {
   childrenQuery,
-  reportUndefinedData,
   requireIfAbsent,
   requireSessionFor,
   requireVersion,
@@ -91,7 +90,7 @@ export abstract class ZklCalls implements Calls {
       requireSessionFor(this.caller, mode, path);
       requirePath(path, isSequential(mode));
       const ifAbsent = requireIfAbsent(options.ifAbsent, mode);
-      const bytes = encodeData(data, this.caller.clusterAccess.options.messageBytesMax, path);
+      const bytes = encodeData(data ?? null, this.caller.clusterAccess.options.messageBytesMax, path);
       const rooted = this.caller.rooted(path);
       const kind = flag('parents', options.parents, false) ? 'createWithParents' : 'create';
       const create = { kind, path: rooted, data: bytes ?? null, mode, ttlMs, ifAbsent } as const;
@@ -127,7 +126,6 @@ export abstract class ZklCalls implements Calls {
       checkArguments('set(path, data, options)', options, extra);
       checkCallOptions('set', options, ['version', 'mzxid']);
       requirePath(path);
-      if (data === undefined) reportUndefinedData(this.caller, path);
       const expectedVersion = requireVersion(options.version);
       const bytes = encodeData(data, this.caller.clusterAccess.options.messageBytesMax, path);
       const command = { kind: 'set', path: this.caller.rooted(path), data: bytes ?? null, expectedVersion } as const;
@@ -141,7 +139,6 @@ export abstract class ZklCalls implements Calls {
       checkCallOptions('put', options, ['ttlMs']);
       const { ttlMs } = resolveCreateMode({ ttlMs: options.ttlMs });
       requirePath(path);
-      if (data === undefined) reportUndefinedData(this.caller, path);
       const bytes = encodeData(data, this.caller.clusterAccess.options.messageBytesMax, path);
       const command = { kind: 'put', path: this.caller.rooted(path), data: bytes ?? null, ttlMs } as const;
       return this.caller.write(command, path, bytes?.byteLength ?? 0, toPutResult, options);

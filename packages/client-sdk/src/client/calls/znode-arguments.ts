@@ -74,12 +74,6 @@ export function requireVersion(version: unknown): number {
   return wholeNumber('version', version, -1, 0x7fff_ffff, -1);
 }
 
-/** Usually a variable is unset. It is not refused, because `put(path)` also creates a marker. */
-export function reportUndefinedData(caller: Caller, path: string): void {
-  const what = `The data for ${show(path)} is undefined, which empties the znode: pass null for that`;
-  caller.clusterAccess.options.diagnostics.reportSuspicious('data', what);
-}
-
 function requireName(name: unknown): string {
   if (name === undefined) return '';
   if (typeof name !== 'string' || name.includes('/'))

@@ -4,6 +4,7 @@ import { isZklError, makeError } from '../../base/api/zkl-error.js';
 import type { ZnodeCalls } from '../../base/api/znode-calls.js';
 import { takeTurn } from './update-turns.js';
 import { compoundUpdate } from '../compound-write.js';
+import { requireData } from '../../engine/codec/data.js';
 
 /** One read-modify-write. */
 export interface ZnodeUpdate<T> {
@@ -53,6 +54,7 @@ async function tryUpdate<T>(
   });
   const mzxid = before?.stat.mzxid;
   const { value, data } = await edit(before);
+  requireData(data, path);
   try {
     const { zxid, stat, serverId, leaderId } =
       before === undefined

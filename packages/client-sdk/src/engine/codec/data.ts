@@ -11,20 +11,24 @@ const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 const MESSAGE_OVERHEAD_BYTES = 8_192;
 
 /**
+ * Rejects `undefined`, which usually comes from a variable that is unset, and would erase a value.
+ *
+ * @throws {@link BadArgumentsError}
+ */
+export function requireData(data: unknown, path?: string): void {
+  if (data === null || typeof data === 'string' || data instanceof Uint8Array) return;
+  throw badArguments(`Invalid data: ${show(data)}`, 'Pass a string, a Uint8Array, or null for no data', path);
+}
+
+/**
  * Encodes the data of a write. Bytes are copied, because the caller may reuse its buffer while the
  * call is being retried, and all attempts of a write must be identical.
  *
  * @throws {@link BadArgumentsError}, {@link ZklError} `MESSAGE_TOO_LARGE`.
  */
-export function encodeData(
-  data: DataInput | undefined,
-  messageBytesMax: number,
-  path?: string,
-): Uint8Array | undefined {
-  if (data === null || data === undefined) return undefined;
-  if (typeof data !== 'string' && !(data instanceof Uint8Array)) {
-    throw badArguments(`Invalid data: ${show(data)}`, 'Pass a string, a Uint8Array, or null', path);
-  }
+export function encodeData(data: DataInput, messageBytesMax: number, path?: string): Uint8Array | undefined {
+  requireData(data, path);
+  if (data === null) return undefined;
   const byteLength = typeof data === 'string' ? data.length : data.byteLength;
   if (byteLength <= messageBytesMax - MESSAGE_OVERHEAD_BYTES) {
     const bytes = typeof data === 'string' ? encoder.encode(data) : slab.copy(data);

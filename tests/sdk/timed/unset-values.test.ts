@@ -1,0 +1,50 @@
+// Calls that must not guess what a missing or misplaced value means.
+import * as sdk from '@zkl/client-sdk';
+import { expect, vi } from 'vitest';
+import { timedTests } from './timed-test.js';
+
+const it = timedTests();
+const UNSET = undefined as never;
+const refusal = (text: string) => ({ code: 'BAD_ARGUMENTS', message: expect.stringContaining(text) });
+
+it('undefined is not data, and changes nothing', async ({ admin, childrenOf }) => {
+  await admin.create('/host', 'db1');
+  await admin.create('/marker');
+  await admin.transaction().create('/marker/inner').commit();
+  await using announced = new sdk.PersistentEphemeral(admin, '/announced', 'db1');
+  await announced.ready;
+  const live = await sdk.liveValue(admin, '/new', { schema: sdk.textCodec, default: '' });
+  const node = admin.node('/host', sdk.textCodec);
+  const writes = [
+    () => admin.set('/host', UNSET),
+    () => admin.put('/host', UNSET),
+    () => admin.put('/new', UNSET, { ttlMs: 60_000 }),
+    () => admin.transaction().set('/host', UNSET).commit(),
+    () => admin.transaction().when('/marker', { value: UNSET }).delete('/host').commit(),
+    () => admin.transaction().when('/marker', { exists: UNSET }).delete('/host').commit(),
+    () => node.set(UNSET),
+    () => node.put(UNSET),
+    () => node.update(() => UNSET),
+    () => live.update(() => UNSET),
+    () => sdk.fencedSet(admin, '/host', UNSET, 1n),
+    () => sdk.enqueue(admin, '/new', UNSET),
+    () => announced.set(UNSET),
+  ];
+  for (const write of writes)
+    await expect((async () => write())(), String(write)).rejects.toMatchObject(refusal('undefined'));
+  expect([(await admin.get('/host')).text(), await childrenOf('/host')]).toEqual(['db1', []]);
+  expect(await admin.exists('/new')).toBeUndefined();
+  await admin.delete('/announced');
+  await vi.waitFor(async () => expect((await admin.get('/announced')).text()).toBe('db1'));
+});
+
+it('a try of a lock refuses a timeout, and names the call that waits', async ({ admin }) => {
+  await using session = await admin.session();
+  const [lock, shared] = [new sdk.Lock(session, '/a'), new sdk.ReadWriteLock(session, '/b')];
+  const options = { timeoutMs: 5_000 } as object;
+  await expect(lock.tryAcquire(options)).rejects.toMatchObject(refusal('acquire({ timeoutMs })'));
+  await expect(shared.tryAcquireRead(options)).rejects.toMatchObject(refusal('acquireRead({ timeoutMs })'));
+  await expect(shared.tryAcquireWrite(options)).rejects.toMatchObject(refusal('acquireWrite({ timeoutMs })'));
+  await expect(lock.tryAcquire({ timeout: 5_000 } as object)).rejects.toMatchObject(refusal('"timeout"'));
+  expect([await admin.exists('/a'), await admin.exists('/b')]).toEqual([undefined, undefined]);
+});
