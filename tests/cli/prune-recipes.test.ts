@@ -206,7 +206,7 @@ test('an export that brings back a consumed item says so, unless the subtree is 
 test.for([
   ['fences', (path: string) => zkl.fencedGet(client, path, 1n)],
   ['enqueues below', (path: string) => zkl.enqueue(client, path, 'x')],
-  ['claims below', (path: string) => zkl.claim(client, `${path}/key`)],
+  ['claims below', (path: string) => zkl.claim(client, `${path}/key`, { keepMs: 3_600_000 })],
 ] as const)('nothing is written if a recipe %s a znode that is about to be pruned', async ([, act]) => {
   const root = await site.tree({ a: '1', old: '1' });
   const words = ['apply', await site.files({ a: '2' }), root, '--prune'];
@@ -220,12 +220,12 @@ test.for([
 test('what recipes create and delete after --base, or just before the commit, is no conflict', async () => {
   const root = await site.tree({ a: '1', reused: 'x' });
   const work = async (key: string) => {
-    await zkl.claim(client, `${root}/claims/${key}`);
+    await zkl.claim(client, `${root}/claims/${key}`, { keepMs: 3_600_000 });
     await zkl.enqueue(client, `${root}/${key}`, 'x');
     await zkl.withLock(client, `${root}/${key}-lock`, () => undefined);
   };
   await client.delete(`${root}/reused`);
-  await zkl.claim(client, `${root}/reused`);
+  await zkl.claim(client, `${root}/reused`, { keepMs: 3_600_000 });
   await work('first');
   const base = String(await now());
   for (const path of ['claims/first', 'first-lock', 'reused']) await client.delete(`${root}/${path}`);
@@ -238,7 +238,7 @@ test('what recipes create and delete after --base, or just before the commit, is
 
 test('an ordinary znode that was deleted after --base is still a conflict', async () => {
   const root = await site.tree({ a: '1' });
-  await zkl.claim(client, `${root}/old`);
+  await zkl.claim(client, `${root}/old`, { keepMs: 3_600_000 });
   const { zxid } = await client.transaction().delete(`${root}/old`).create(`${root}/old`).commit();
   await client.delete(`${root}/old`);
   const words = ['apply', await site.files({ a: '2' }), root, '--prune', '--base', String(zxid)];

@@ -248,7 +248,8 @@ describe('an AbortController stands for options with its signal', () => {
     acquire: (options) => new sdk.Lock(session, '/aborted').acquire(options),
     take: (options) => new sdk.Queue(session, '/aborted').take(options),
     runOnce: (options) => sdk.runOnce(client, 'aborted', 1, work, options),
-    claim: (options) => sdk.claim(client, '/aborted', options),
+    claim: (options) =>
+      sdk.claim(client, '/aborted', Object.assign(Object.create({ signal: options.signal }), { keepMs: 1 })),
     add: (options) => new sdk.Counter(client, '/aborted').add(1, options),
     update: (options) => new sdk.AtomicValue(client, '/aborted', codec).update(() => 1, options),
     list: (options) => new sdk.Schedules(client).list(options),

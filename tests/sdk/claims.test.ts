@@ -19,16 +19,16 @@ afterAll(() => cluster[Symbol.asyncDispose]());
 describe('claim()', () => {
   it('claim() succeeds for exactly one of several clients, and creates missing parents', async () => {
     const path = '/claims/a/b/c';
-    const answers = await Promise.all(clients.map((client) => claim(client, path, { data: 'me' })));
+    const answers = await Promise.all(clients.map((client) => claim(client, path, { keepMs: 3_600_000, data: 'me' })));
     expect(answers.filter((isMine) => isMine)).toHaveLength(1);
     expect((await clients[0]!.get(path)).text()).toBe('me');
-    expect(await claim(clients[0]!, path)).toBe(false);
+    expect(await claim(clients[0]!, path, { keepMs: 3_600_000 })).toBe(false);
   });
 
   it('a claim can be made again after its `keepMs` has passed', async () => {
     const path = '/claims/short';
     expect(await claim(clients[0]!, path, { keepMs: 1 })).toBe(true);
-    await until(() => claim(clients[1]!, path));
+    await until(() => claim(clients[1]!, path, { keepMs: 3_600_000 }));
   });
 
   it('claim() returns true to the winner even if its first response was lost with the leader', async () => {
@@ -38,21 +38,23 @@ describe('claim()', () => {
     await using claimant = cluster.client({ of: [id] });
     await claimant.exists('/');
     cluster.delay(id, 0, 600_000);
-    const claiming = claim(claimant, '/claimed');
+    const claiming = claim(claimant, '/claimed', { keepMs: 3_600_000 });
     await until(async () => (await witness.exists('/claimed', { consistency: 'local' })) !== undefined);
     await cluster.killLeader();
     cluster.delay(id, 0, 0);
-    expect(await claim(witness, '/claimed')).toBe(false);
+    expect(await claim(witness, '/claimed', { keepMs: 3_600_000 })).toBe(false);
     expect(await claiming).toBe(true);
     await cluster.restart(id);
   });
 
   it.each([
+    [undefined, 'has no keepMs'],
+    [{ data: 'me' }, 'has no keepMs'],
     [{ keepMs: 0 }, 'Invalid keepMs: 0'],
     [{ keepMs: 1.5 }, 'Invalid keepMs: 1.5'],
     [{ keep: 5 }, 'claim has no option "keep"'],
   ])('claim() rejects the options %o', async (options, message) => {
-    await expect(claim(clients[0]!, '/claims/bad', options as object)).rejects.toMatchObject({
+    await expect(claim(clients[0]!, '/claims/bad', options as never)).rejects.toMatchObject({
       code: 'BAD_ARGUMENTS',
       message: expect.stringContaining(message) as string,
     });

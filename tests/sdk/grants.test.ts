@@ -130,7 +130,7 @@ const RECIPES: Record<string, (path: string, session: Session, client: Client) =
   semaphore: (path, session) => new Semaphore(session, path, 2).acquire().then(release),
   election: (path, session) => new LeaderElection(session, path).lead().then(release),
   counter: (path, session) => new Counter(session, path).add(),
-  claim: (path, session) => claim(session, path),
+  claim: (path, session) => claim(session, path, { keepMs: 3_600_000 }),
   fencing: (path, session) => session.create(path).then(() => fencedSet(session, path, 'x', 1n)),
   onlyOne: (path, session) => onlyOne(session, 'job', { path, quietMs: 1000 }, () => undefined)(),
   runOnce: (path, session) => runOnce(session, 'job', 1, () => undefined, { path }),
@@ -183,7 +183,10 @@ it.each(Object.entries(RECIPES))(
 it('a recipe reports a missing parent znode that lies above the granted path', { tags: 'slow' }, async () => {
   await cluster.setRights({ paths: ['/teams/shop'] });
   await using client = cluster.client('frames');
-  const calls = [withLock(client, '/teams/shop/lock', () => undefined), claim(client, '/teams/shop/job')];
+  const calls = [
+    withLock(client, '/teams/shop/lock', () => undefined),
+    claim(client, '/teams/shop/job', { keepMs: 3_600_000 }),
+  ];
   for (const { message } of await Promise.all(calls.map(failure))) {
     expect(message).toMatch(/^NO_AUTH.* \/teams, which is missing.*admin/);
   }

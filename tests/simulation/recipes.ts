@@ -139,7 +139,7 @@ export const RECIPES: Scenarios = {
         p,
         async () => {
           const slot = Math.floor(Date.now() / 5_000);
-          if (!(await claim(client, `/claims/${slot}`))) return;
+          if (!(await claim(client, `/claims/${slot}`, { keepMs: 3_600_000 }))) return;
           assert.ok(!won.has(slot), `slot ${slot} has two winners`);
           won.add(slot);
         },

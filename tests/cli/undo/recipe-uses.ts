@@ -209,7 +209,7 @@ export const USES = {
   barrier: plain(({ client, random, path }) =>
     new zkl.Barrier(client, path)[random.pick(['raise', 'lift'] as const)](),
   ),
-  claim: once(({ client, path }, key) => zkl.claim(client, `${path}/${key}`)),
+  claim: once(({ client, path }, key) => zkl.claim(client, `${path}/${key}`, { keepMs: 3_600_000 })),
   counter: plain(({ client, path }) => new zkl.Counter(client, path).add()),
   'double-barrier': passing(async ({ session, path }) => {
     const barrier = new zkl.DoubleBarrier(session, path, 1);

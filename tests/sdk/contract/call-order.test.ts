@@ -49,7 +49,7 @@ describe('a handover behind an unawaited enqueue is not overtaken by', () => {
 describe('a handover still waits for', () => {
   const WRITES: Readonly<Record<string, (session: Session, client: Client) => Promise<unknown>>> = {
     enqueue: (session) => enqueue(session, '/a/b', ''),
-    claim: (session) => claim(session, '/a/b/c'),
+    claim: (session) => claim(session, '/a/b/c', { keepMs: 3_600_000 }),
     join: (session, client) => new Group(client, '/a/b').join(session, 'c'),
     pause: (session) => new Schedules(session).pause('job'),
     remove: (session) => new Schedules(session).remove('job'),
@@ -81,7 +81,7 @@ describe('a handover still waits for', () => {
     "a function's claim, although the session makes other calls",
     withSession(async (session, _, scene) => {
       scene.repeat(() => session.exists('/unrelated'));
-      await runOnce(session, 'job', 1, () => void claim(session, '/a/b/c'));
+      await runOnce(session, 'job', 1, () => void claim(session, '/a/b/c', { keepMs: 3_600_000 }));
       expect(await session.exists('/a/b/c')).toBeDefined();
     }),
   );

@@ -83,7 +83,7 @@ describe.each(cellsOf(HANDOVER_TABLE))('%s follows the writes of its work', (nam
     inVirtualTime(async (scene) => {
       const write = (client: Client) => (): Promise<unknown> =>
         condition.lacksParent && !ITEMS.test(name)
-          ? claim(client, '/w/x/y/z')
+          ? claim(client, '/w/x/y/z', { keepMs: 3_600_000 })
           : Promise.all([1, 2, 3].map(() => new Counter(client, '/own').add()));
       const fails = condition.fails === true && !EXPLICIT.test(name);
       const trips = await handOn(scene, handover, { ...condition, fails }, write);

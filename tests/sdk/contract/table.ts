@@ -209,7 +209,7 @@ export const TABLE = {
 
   barrier: makesCalls((client) => new Barrier(client, '/a').raise()),
   'double-barrier': { ...makesCalls(passBarrier), sessionTimeout: usesClientTimeout(passBarrier) },
-  claim: makesCalls((client) => claim(client, '/a/b')),
+  claim: makesCalls((client) => claim(client, '/a/b', { keepMs: 3_600_000 })),
   lease: {
     ...makesCalls(tryLease),
     async lateShutdown(fixture) {

@@ -50,7 +50,7 @@ export const WRITE_TABLE: Partial<Record<keyof typeof TABLE, Readonly<Record<str
   'service-discovery': IN_BACKGROUND,
   'persistent-ephemeral': IN_BACKGROUND,
   barrier: { lift: (client) => client.put('/gate', '').then(() => () => new zkl.Barrier(client, '/gate').lift()) },
-  claim: { claim: (client) => () => zkl.claim(client, '/w/x/y') },
+  claim: { claim: (client) => () => zkl.claim(client, '/w/x/y', { keepMs: 3_600_000 }) },
   fencing: { fencedSet: (client) => client.put('/w', '').then(() => () => zkl.fencedSet(client, '/w', 'x', 1n)) },
   counter: { add: (client) => () => new zkl.Counter(client, '/hits').add() },
   'nestjs @OnlyOne': {

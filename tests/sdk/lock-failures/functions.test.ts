@@ -76,7 +76,7 @@ describe('runOnce', () => {
 
 describe('onlyOne', () => {
   test('runs again after quietMs, however late the cluster deletes the claims', async ({ other, path }) => {
-    await claim(other, `${path}/job`);
+    await claim(other, `${path}/job`, { keepMs: 3_600_000 });
     const job = onlyOne(other, 'job', { path, quietMs: 20 }, () => 'ran');
     const results: unknown[] = [];
     for (let count = 0; count < 6; count++) {
@@ -87,7 +87,7 @@ describe('onlyOne', () => {
   });
 
   test("counts quietMs from another machine's later run", async ({ other, path }) => {
-    await claim(other, `${path}/job`);
+    await claim(other, `${path}/job`, { keepMs: 3_600_000 });
     const [first, second] = [1, 2].map(() => onlyOne(other, 'job', { path, quietMs: 20 }, () => 'ran'));
     await Promise.all([first!(), second!()]);
     await sleep(20);
@@ -108,7 +108,7 @@ describe('a claim whose missing parent cannot be created at once', () => {
       await other.create(path);
       const create = vi.fn(other.create.bind(other));
       for (const code of ['NO_NODE', ...codes]) create.mockRejectedValueOnce(failure(code));
-      expect(await stateOf(claim({ create }, `${path}/parent/slot`))).toBe(result);
+      expect(await stateOf(claim({ create }, `${path}/parent/slot`, { keepMs: 3_600_000 }))).toBe(result);
     });
   }
 });

@@ -69,7 +69,7 @@ describe('a join', () => {
     for (const lock of ['/lock', '/deep/lock']) {
       expect(await stateOf(withLock(client, lock, vi.fn()))).toBe('NO_NODE');
       expect(await stateOf(acquireLease(client, lock, { ttlMs: 1_000 }))).toBe('NO_NODE');
-      expect(await stateOf(claim(client, lock))).toBe('NO_NODE');
+      expect(await stateOf(claim(client, lock, { keepMs: 3_600_000 }))).toBe('NO_NODE');
     }
     expect(await other.exists(path)).toBeUndefined();
   });

@@ -40,9 +40,9 @@ const CLAIM_RACES: readonly Race[] = [
     outcomes: state === 'existing' ? ['false | false'] : ONE_WINNER,
     async start({ a, b, path }) {
       const slot = `${path}/slot`;
-      if (state !== 'missing') await claim(a, slot, state === 'expired' ? { keepMs: KEEP_MS } : {});
+      if (state !== 'missing') await claim(a, slot, { keepMs: state === 'expired' ? KEEP_MS : 3_600_000 });
       if (state === 'expired') await untilExpired(a, slot);
-      return { a: () => claim(a, slot), b: () => claim(b, slot) };
+      return { a: () => claim(a, slot, { keepMs: 3_600_000 }), b: () => claim(b, slot, { keepMs: 3_600_000 }) };
     },
   })),
   ...['missing', 'overdue'].map((state): Race => ({

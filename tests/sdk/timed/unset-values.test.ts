@@ -48,3 +48,14 @@ it('a try of a lock refuses a timeout, and names the call that waits', async ({ 
   await expect(lock.tryAcquire({ timeout: 5_000 } as object)).rejects.toMatchObject(refusal('"timeout"'));
   expect([await admin.exists('/a'), await admin.exists('/b')]).toEqual([undefined, undefined]);
 });
+
+it('runOnce keeps its record for decades, unless keepMs is shorter', async ({ admin }) => {
+  const job = vi.fn();
+  await expect(sdk.runOnce(admin, 'job', 1, job, { keepMs: 0.5 })).rejects.toMatchObject(refusal('keepMs'));
+  expect(job).not.toHaveBeenCalled();
+  await sdk.runOnce(admin, 'job', 1, job);
+  await sdk.runOnce(admin, 'job', 2, job, { keepMs: 60_000 });
+  const ttlOf = async (slot: number) => (await admin.get(`/run-once/job/done/${slot}`)).stat.ttlMs;
+  expect(await ttlOf(1)).toBeGreaterThan(30 * 365 * 86_400_000);
+  expect(await ttlOf(2)).toBe(60_000);
+});

@@ -2,21 +2,19 @@ import { TTL_MS_MAX } from '@zkl/wire';
 import { checkArguments, checkCallOptions, copyOptions } from '../base/options/call-arguments.js';
 import type { Calls } from '../client/api/calls.js';
 import type { CallOptions } from '../base/api/call-options.js';
-import { wholeNumber } from '../base/options/validate.js';
+import { badArguments, wholeNumber } from '../base/options/validate.js';
 import { createClaim } from './internal/create-claim.js';
 
 /** Options of {@link claim}. The deadline `timeoutMs` applies to each request to the cluster. */
 export interface ClaimOptions extends CallOptions {
   /**
    * How long the claim is kept, in milliseconds. Choose a value longer than the latest caller can
-   * be delayed. Default: one hour.
+   * be delayed, because a caller after that time wins again. At most 34 years.
    */
-  readonly keepMs?: number | undefined;
+  readonly keepMs: number;
   /** The data of the claim's znode, such as the name of the caller. Default: none. */
   readonly data?: string | undefined;
 }
-
-const KEEP_MS = 3_600_000;
 
 /**
  * Claims something that only one caller may have, such as one scheduled run of a job.
@@ -45,10 +43,16 @@ const KEEP_MS = 3_600_000;
  * if (isMine) console.log(`the report for ${today} is made here`);
  * ```
  */
-export async function claim(calls: Pick<Calls, 'create'>, path: string, options: ClaimOptions = {}): Promise<boolean> {
+export async function claim(calls: Pick<Calls, 'create'>, path: string, options: ClaimOptions): Promise<boolean> {
   checkArguments('claim(calls, path, options)', options, arguments[3]);
-  checkCallOptions('claim', options, ['keepMs', 'data']);
+  checkCallOptions('claim', options ?? {}, ['keepMs', 'data']);
+  if (options?.keepMs === undefined)
+    throw badArguments(
+      'The claim has no keepMs',
+      'Pass for how many milliseconds nobody else may win it, such as { keepMs: 86_400_000 } for a day',
+      path,
+    );
   const { keepMs, data = null, ...call } = copyOptions(options);
-  const ttlMs = wholeNumber('keepMs', keepMs, 1, TTL_MS_MAX, KEEP_MS);
+  const ttlMs = wholeNumber('keepMs', keepMs, 1, TTL_MS_MAX, 1);
   return (await createClaim(calls, path, data, ttlMs, call)).created;
 }

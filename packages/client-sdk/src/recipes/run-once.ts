@@ -1,5 +1,6 @@
+import { TTL_MS_MAX } from '@zkl/wire';
 import { checkArguments, checkCallOptions, checkClient, copyOptions } from '../base/options/call-arguments.js';
-import { badArguments, show } from '../base/options/validate.js';
+import { badArguments, show, wholeNumber } from '../base/options/validate.js';
 import type { Session } from '../client/api/session.js';
 import { deferred } from './internal/deferred.js';
 import { lostError, untilFirst, type QueueTerms } from './lock-queue/contender.js';
@@ -20,8 +21,9 @@ export interface RunOnceOptions extends AcquireOptions {
   /** The parent znode of the jobs' locks and completion records. Default: `/run-once`. */
   readonly path?: string | undefined;
   /**
-   * How long a completion record is kept, in milliseconds. Choose a value longer than the latest
-   * process may still ask for the slot. Default: 7 days.
+   * How long a completion record is kept, in milliseconds. A call after that time runs the job
+   * again. Each record is a znode, so set this if there are many slots, to more than any process
+   * can be late. Default and maximum: 34 years.
    */
   readonly keepMs?: number | undefined;
   /**
@@ -33,8 +35,6 @@ export interface RunOnceOptions extends AcquireOptions {
 
 /** The result of {@link runOnce}: either this process ran the job, or it was already done. */
 export type RunOnceResult<T> = { readonly ran: true; readonly value: T } | { readonly ran: false };
-
-const KEEP_MS = 7 * 86_400_000;
 
 /**
  * Runs `fn` unless it has already succeeded for this job and slot. Waits while another process is
@@ -62,9 +62,9 @@ const KEEP_MS = 7 * 86_400_000;
  * import { createClient, runOnce } from '@zkl/client-sdk';
  *
  * await using client = createClient('zkl://127.0.0.1:7001');
- * const today = new Date().toISOString().slice(0, 10);
- * await runOnce(client, 'invoices', today, async () => {
- *   const headers = { 'idempotency-key': `invoices-${today}` };
+ * const month = new Date().toISOString().slice(0, 7);
+ * await runOnce(client, 'invoices', month, async () => {
+ *   const headers = { 'idempotency-key': `invoices-${month}` };
  *   const response = await fetch('https://example.org/invoices', { method: 'POST', headers });
  *   if (!response.ok) throw new Error(`HTTP ${response.status}`);
  * });
@@ -80,7 +80,8 @@ export async function runOnce<T>(
   checkClient('runOnce', via);
   checkArguments('runOnce(via, key, slot, fn, options)', options, arguments[5]);
   checkCallOptions('runOnce', options, ['path', 'keepMs', 'sessionTimeoutMs']);
-  const { path = '/run-once', keepMs = KEEP_MS, sessionTimeoutMs, ...acquire } = copyOptions(options);
+  const { path = '/run-once', keepMs, sessionTimeoutMs, ...acquire } = copyOptions(options);
+  const ttlMs = wholeNumber('keepMs', keepMs, 1, TTL_MS_MAX, TTL_MS_MAX);
   if (sessionTimeoutMs !== undefined && !('session' in via))
     throw badArguments('runOnce cannot change the timeout of a session', 'Pass the client, or omit sessionTimeoutMs');
   checkName('key', key);
@@ -100,7 +101,7 @@ export async function runOnce<T>(
       const outcome = await work.call(() => fn(work.argument({ token: held.token })));
       if (outcome.kind !== 'succeeded') throw outcome.kind === 'interrupted' ? outcome.reason : outcome.error;
       work.awaitRecord('success');
-      await handOver(session, done, () => record(session, entry, done, keepMs), { origin: work.origin });
+      await handOver(session, done, () => record(session, entry, done, ttlMs), { origin: work.origin });
       isRecorded = true;
       return { ran: true, value: outcome.value };
     });
@@ -175,10 +176,10 @@ async function isDone(session: Session, done: string, signal: AbortSignal): Prom
  * Records the success. The write is sent on the session and is conditional on our queue entry, so
  * it fails if another process may hold the lock.
  */
-async function record(session: Session, { path, czxid }: OwnZnode, done: string, keepMs: number): Promise<void> {
+async function record(session: Session, { path, czxid }: OwnZnode, done: string, ttlMs: number): Promise<void> {
   const { branch } = await withFolder(session, done, () => {
     const recording = session.transaction().when(path, { czxid });
-    return recording.create(done, String(czxid), { mode: 'ttl', ttlMs: keepMs }).otherwise().commit(PATIENTLY);
+    return recording.create(done, String(czxid), { mode: 'ttl', ttlMs }).otherwise().commit(PATIENTLY);
   });
   if (branch === 'else') throw lostError(path);
 }
