@@ -95,11 +95,12 @@ describe('a live value', () => {
     expect(live.error).toBeUndefined();
   });
 
-  it('a live value starts with the default if the data is invalid, and warns without onError', async () => {
+  it('a live value has the default while the data are invalid, and warns without onError', async () => {
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
-    await client.put('/live/invalid', 'true');
     const stop = new AbortController();
     const live = await liveValue(client, '/live/invalid', { schema, default: 1, signal: stop.signal });
+    await client.put('/live/invalid', 'true');
+    await until(() => live.error !== undefined);
     expect([live.value, warn.mock.calls[0]?.[0]]).toEqual([1, expect.stringContaining('not a number')]);
     warn.mockRestore();
     stop.abort();

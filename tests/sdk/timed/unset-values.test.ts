@@ -1,5 +1,6 @@
 // Calls that must not guess what a missing or misplaced value means.
 import * as sdk from '@zkl/client-sdk';
+import { Inspector } from '@zkl/client-sdk/inspect';
 import { expect, vi } from 'vitest';
 import { timedTests } from './timed-test.js';
 
@@ -55,7 +56,24 @@ it('runOnce keeps its record for decades, unless keepMs is shorter', async ({ ad
   expect(job).not.toHaveBeenCalled();
   await sdk.runOnce(admin, 'job', 1, job);
   await sdk.runOnce(admin, 'job', 2, job, { keepMs: 60_000 });
-  const ttlOf = async (slot: number) => (await admin.get(`/run-once/job/done/${slot}`)).stat.ttlMs;
+  const ttlOf = async (slot: number) => (await new Inspector(admin).describeZnode(`/run-once/job/done/${slot}`)).ttlMs;
   expect(await ttlOf(1)).toBeGreaterThan(30 * 365 * 86_400_000);
   expect(await ttlOf(2)).toBe(60_000);
 });
+
+for (const defaultAfterMs of [undefined, 60_000]) {
+  it(`a live value does not start with invalid data (defaultAfterMs: ${defaultAfterMs})`, async ({ admin, logged }) => {
+    const start = () => sdk.liveValue(admin, '/payouts', { schema: sdk.jsonCodec(), default: true, defaultAfterMs });
+    await admin.put('/payouts', 'false');
+    const running = await start();
+    await admin.put('/payouts', 'off');
+    await vi.waitFor(() => expect(running.error?.code).toBe('INVALID_VALUE'));
+    expect(running.value).toBe(false);
+    await expect(start()).rejects.toMatchObject({ code: 'INVALID_VALUE', path: '/payouts' });
+    await admin.put('/payouts', null);
+    await expect(start()).rejects.toMatchObject({ code: 'INVALID_VALUE' });
+    await admin.put('/payouts', 'true');
+    await vi.waitFor(() => expect(running.value).toBe(true));
+    expect([(await start()).error, logged('live_value_failed')]).toEqual([undefined, 2]);
+  });
+}

@@ -1,7 +1,7 @@
 import type { Client } from '../client/api/client.js';
 import type { CallOptions } from '../base/api/call-options.js';
 import type { Watch } from '../base/api/watch.js';
-import { isZklError, type ZklError } from '../base/api/zkl-error.js';
+import { isZklError, makeError, type ZklError } from '../base/api/zkl-error.js';
 import { badArguments, onlyKnown, wholeNumber } from '../base/options/validate.js';
 import { requirePath } from '../base/options/path.js';
 import { joinSignals } from '../base/signals/join-signals.js';
@@ -26,7 +26,7 @@ const REWATCH_MS = 1_000;
 export interface LiveValueOptions<T> {
   /** A Standard Schema (Zod, Valibot, ArkType) for JSON data, or a codec such as `textCodec`. */
   readonly schema: StandardSchema<T> | Codec<T>;
-  /** The value while the znode does not exist, or has had no valid data yet. */
+  /** The value while the znode does not exist. */
   readonly default: T;
   /**
    * Resolves with the default if the cluster has not responded after this many milliseconds, so
@@ -93,11 +93,10 @@ export function liveValue<T, C>(
  * Guarantees: `value` is always valid. It is the znode's last valid value, or the default while the
  * znode does not exist. Changes arrive in order. During an outage the last value stays.
  *
- * Not guaranteed: that all processes see a change at the same moment, or that they agree while the
- * znode is invalid: a process that starts then has the default.
+ * Not guaranteed: that all processes see a change at the same moment.
  *
- * @throws the reason of `options.signal`; {@link ZklError} `BAD_ARGUMENTS`, `CLIENT_CLOSED`, and
- *   refusals such as `NO_AUTH`.
+ * @throws the reason of `options.signal`; {@link ZklError} `BAD_ARGUMENTS`, `CLIENT_CLOSED`,
+ *   `INVALID_VALUE` if the stored data are invalid, and refusals such as `NO_AUTH`.
  */
 export function liveValue<T>(client: Client, path: string, options: LiveValueOptions<T>): Promise<LiveValue<T>>;
 export async function liveValue<T>(client: Client, path: string, options: LiveValueOptions<T>): Promise<LiveValue<T>> {
@@ -138,6 +137,8 @@ export async function liveValue<T>(client: Client, path: string, options: LiveVa
       try {
         watch = client.watch(path, { snapshot: true, data: true, signal: either.signal });
         for await (const event of new TypedWatch(watch, decode)) {
+          if (isStarting && zxid < 0n && event.error !== undefined)
+            await refuseStart(client, path, event.error, either.signal);
           apply(event);
           zxid = event.zxid;
           loaded.resolve();
@@ -172,6 +173,28 @@ export async function liveValue<T>(client: Client, path: string, options: LiveVa
   await atMost(waitMs, loaded.promise);
   isStarting = false;
   return live;
+}
+
+/**
+ * Rejects invalid data at the start, where the default would undo a setting that the running
+ * instances still have. A znode that has never had data, such as a parent, holds no setting.
+ */
+async function refuseStart(
+  client: Client,
+  path: string,
+  { message, cause }: ZklError,
+  signal: AbortSignal,
+): Promise<void> {
+  const { version = 0, dataLength = 0 } = (await client.exists(path, { signal })) ?? {};
+  if (version === 0 && dataLength === 0) return;
+  throw makeError({
+    code: 'INVALID_VALUE',
+    message: `The live value ${path} cannot start. ${message.replace('INVALID_VALUE: ', '')}`,
+    hint: 'Store a valid value with put, or delete the znode to use the default',
+    outcome: 'rejected',
+    path,
+    cause,
+  });
 }
 
 function atMost(waitMs: number, promise: Promise<void>): Promise<void> {
