@@ -1,14 +1,12 @@
 import { sample } from '@zkl/dev-tools/sample';
 import { seedRange } from '@zkl/dev-tools/seeds';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import type { Stat } from '../../base/api/results.js';
 import { newRecord, parseRecord, type EndedRun, type Expression, type JobRecord } from './job-record.js';
 import type { JobInstance, Pause } from './job-znodes.js';
-import { recoverTimes } from './overridden-times.js';
+import { skipOverriddenTimes } from './overridden-times.js';
 import { endAttempt, plan, startAttempt } from './plan.js';
 import { timetableOf } from './timetable.js';
-
-vi.mock('./overridden-times.js', { spy: true });
 
 const MINUTE_MS = 60_000;
 const DAY_START_MS = Date.UTC(2027, 0, 1);
@@ -103,44 +101,43 @@ const overridden = (time: string, by: Expression = TOKYO, own = DAILY): Job =>
   new Job(own).until(time).join(by).serve();
 
 describe("a service's time, when a newer instance with another expression has left,", () => {
-  it('runs, and is followed by the next', () => {
+  it('is skipped, and is followed by the next', () => {
     const job = overridden('02:50').until('03:10').leave().until('04:00');
-    expect([job.summary, job.record.nextAt]).toEqual([['03:00 succeeded'], at('03:00') + 86_400_000]);
+    expect([job.summary, job.record.nextAt]).toEqual([['03:00 missed'], at('03:00') + 86_400_000]);
   });
 
-  it('runs if it is the latest, and the others are one entry', () => {
+  it('leaves one run for the day, if the other returns before its own time', () => {
+    const moved = utc('0 4 * * *');
+    const job = overridden('02:50', moved).until('03:10').leave().until('03:15').join(moved).until('05:00');
+    expect([job.started, job.summary]).toEqual([[at('04:00')], ['03:00 missed', '04:00 succeeded']]);
+  });
+
+  it('is one entry with the others', () => {
     const job = overridden('00:01', TOKYO, utc('*/10 * * * *')).until('00:30').leave().serve();
-    expect(job.summary).toEqual(['00:10 00:20 missed', '00:30 succeeded']);
+    expect(job.summary).toEqual(['00:10 00:30 missed']);
   });
 
-  it('runs if the service has started another instance meanwhile', () => {
-    expect(overridden('02:50').until('03:10').join(DAILY).serve().summary).toEqual(['03:00 succeeded']);
+  it('is recorded if the service has started another instance meanwhile', () => {
+    expect(overridden('02:50').until('03:10').join(DAILY).serve().summary).toEqual(['03:00 missed']);
   });
 
-  it('runs after a manual run, and after a time of the service before the other came', () => {
+  it('is recorded after a manual run, and after a time of the service before the other came', () => {
     const job = overridden('02:50', TOKYO, utc('0 2,3 * * *')).until('02:55');
     job.requestedAt = job.nowMs;
     job.until('03:10').leave().serve();
-    expect(job.summary).toEqual(['02:00 succeeded', '02:55 succeeded', '03:00 succeeded']);
+    expect(job.summary).toEqual(['02:00 succeeded', '02:55 succeeded', '03:00 missed']);
   });
 
-  it('runs although the other had a time just as the service registered', () => {
+  it('is recorded although the other had a time just as the service registered', () => {
     const job = new Job(utc('50 2 * * *')).until('02:50').join(DAILY).serve();
     job.until('02:55').join(TOKYO).until('03:10').leave().serve();
-    expect(job.summary).toEqual(['02:50 succeeded', '03:00 succeeded']);
+    expect(job.summary).toEqual(['02:50 succeeded', '03:00 missed']);
   });
 
-  it('runs if this version does not know the zone of the other', () => {
+  it('is recorded if this version does not know the zone of the other', () => {
     const job = overridden('02:50').until('03:10').leave();
     job.record = { ...job.record, timeZone: 'Europe/New' };
-    expect(job.serve().summary).toEqual(['03:00 succeeded']);
-  });
-
-  it.each([
-    ['03:50', 'succeeded'],
-    ['03:51', 'missed'],
-  ])('if that was from 02:50 until %s, has the outcome %s', (time, outcome) => {
-    expect(overridden('02:50').until(time).leave().serve().summary).toEqual([`03:00 ${outcome}`]);
+    expect(job.serve().summary).toEqual(['03:00 missed']);
   });
 
   it.each([
@@ -166,7 +163,7 @@ describe("a service's time, when a newer instance with another expression has le
 
   it('is recorded between the times that both expressions have', () => {
     const job = overridden('00:01', utc('*/20 * * * *'), utc('*/5 * * * *')).until('00:31').leave().serve();
-    expect(job.summary).toEqual(['00:05 00:15 missed', '00:20 succeeded', '00:25 missed', '00:30 succeeded']);
+    expect(job.summary).toEqual(['00:05 00:15 missed', '00:20 succeeded', '00:25 00:30 missed']);
   });
 
   it('is not recorded from before the job began, if a clock that was far behind has dated its instance', () => {
@@ -195,14 +192,14 @@ describe("a service's time, when a newer instance with another expression has le
 
   it('does not run if the job is still paused', () => {
     const job = overridden('02:50').pause().until('03:10').leave().serve();
-    expect(job.summary).toEqual(['03:00 paused']);
+    expect(job.summary).toEqual(['03:00 missed']);
   });
 
-  it('does not run again after the clock has gone back, and the other has come and gone twice', () => {
+  it('is not recorded again after the clock has gone back, and the other has come and gone twice', () => {
     const job = overridden('02:50').until('03:10').leave().serve();
     job.nowMs = at('02:55');
     job.join(TOKYO).until('03:15').leave().serve();
-    expect(job.summary).toEqual(['03:00 succeeded']);
+    expect(job.summary).toEqual(['03:00 missed']);
   });
 
   it('is recorded if the clock has gone back before the other instance was seen', () => {
@@ -222,7 +219,7 @@ describe("a service's time, when a newer instance with another expression has le
     const { record, instances, nowMs } = new Job(TOKYO).join(utc('* * * * *')).until('00:30');
     const runs = isRetry ? record.runs.with(0, { ...record.runs[0]!, scheduledAt: 0, isRetry }) : record.runs;
     const stat = { mtime: nowMs } as Stat;
-    expect(recoverTimes({ ...record, runs }, nowMs, { instances, stat }).runs).toEqual(runs);
+    expect(skipOverriddenTimes({ ...record, runs }, nowMs, { instances, stat })).toEqual(runs);
   });
 
   it('is not added before the oldest of a full list, whatever was repeated', () => {
@@ -270,7 +267,7 @@ function randomOf(seed: number) {
 /** Lets other instances come and go beside a service, amid commands, outages and failures. */
 function runSeed(seed: number) {
   const random = randomOf(seed);
-  const [hasClockSteps, hasOldRunners] = [random.chance(0.3), random.chance(0.3)];
+  const hasClockSteps = random.chance(0.3);
   const job = new Job(random.pick(EXPRESSIONS));
   job.fails = () => random.chance(0.2);
   /** Each expression, with the earliest time that the clock has shown since its registration. */
@@ -288,11 +285,7 @@ function runSeed(seed: number) {
     if (random.chance(0.05)) job.pause();
     else if (random.chance(0.3) && job.pausedAt !== undefined) pauses.push(job.resume().pauses.at(-1)!);
     if (random.chance(0.05)) job.requestedAt = job.nowMs;
-    // Release 0.12 plans a new expression from the change.
-    if (hasOldRunners && random.chance(0.5))
-      vi.mocked(recoverTimes).mockImplementation(({ runs }, plannedAt) => ({ runs, plannedAt }));
     if (random.chance(0.8)) job.serve();
-    vi.mocked(recoverTimes).mockReset();
   }
   job.instances.length = 1;
   job.fails = () => false;
@@ -300,12 +293,12 @@ function runSeed(seed: number) {
   if (job.pausedAt !== undefined) pauses.push(job.resume().pauses.at(-1)!);
   job.serve();
   job.nowMs += POLICY.retryDelayMs;
-  return { job: job.serve(), registered, pauses, hasClockSteps, hasOldRunners };
+  return { job: job.serve(), registered, pauses, hasClockSteps };
 }
 
 it("of a service's times, none vanishes, runs twice, runs in a pause or precedes its instance", () => {
   for (const seed of seedRange(sample(15, 200, 10_000))) {
-    const { job, registered, pauses, hasClockSteps, hasOldRunners } = runSeed(seed);
+    const { job, registered, pauses, hasClockSteps } = runSeed(seed);
     const faults: string[] = [];
     const outcomes = [...job.outcomes].map((text) => JSON.parse(text) as EndedRun).filter((run) => !run.isManual);
     const countOf = (ms: number): number =>
@@ -323,8 +316,7 @@ it("of a service's times, none vanishes, runs twice, runs in a pause or precedes
       runs.length < 20 ? DAY_START_MS : runs.find(({ isManual }) => !isManual)!.scheduledAt,
       100,
     );
-    for (const ms of hasOldRunners ? [] : own)
-      if (ms <= plannedAt! && countOf(ms) === 0) faults.push(`${clock(ms)} has vanished`);
+    for (const ms of own) if (ms <= plannedAt! && countOf(ms) === 0) faults.push(`${clock(ms)} has vanished`);
     expect(faults, `seed ${seed}`).toEqual([]);
   }
 });

@@ -1,9 +1,9 @@
 /**
  * The newest instance decides a job's expression, also if it is a script or a deploy that fails. If
- * an instance outlasts it, that instance's times in between are run or recorded. The record does
- * not say which expression applied when, so they are derived from what every release stores.
+ * an instance outlasts it, that instance's times in between are recorded as skipped. They must not
+ * run: the other expression may return, as a restarted canary does, and run a daily job again. The
+ * record does not say which expression applied when, so they are derived from what it stores.
  */
-import { DISAGREEMENT_MS_MAX } from './disagreement.js';
 import {
   CLOCK_STEP_MS_MAX,
   isSameExpression,
@@ -19,42 +19,31 @@ import { timetableOf } from './timetable.js';
 const OVERRIDDEN = 'A newer instance had another expression or zone';
 
 /**
- * Returns from when an expression is planned, and the outcomes with its earlier times as skipped.
- * An expression that no instance had before `changedAt` is planned from then, and adds none.
+ * Returns the outcomes, with an expression's times up to `changedAt` as skipped. An expression that
+ * no instance had before then adds none.
  *
  * @param record - Has the new expression, but is still planned with the previous one.
  */
-export function recoverTimes(
+export function skipOverriddenTimes(
   record: JobRecord,
   changedAt: number,
   { instances, stat }: Pick<JobZnodes, 'instances' | 'stat'>,
-): { readonly plannedAt: number; readonly runs: readonly EndedRun[] } {
+): readonly EndedRun[] {
   const times = timetableOf(record);
   const { ctime } = instances.find((each) => isSameExpression(each, record))!.stat;
   const { since = Infinity } = record.disagreement ?? {};
-  const overriddenAt = Math.max(ctime, since);
-  const taken = takenPeriodsOf(record);
-  // A time of the other expression stands for these, so that a daily job does not run twice.
-  const wasReplaced = taken.some(({ until }) => until > overriddenAt && times.after(until - 1) !== until);
-  // After so long, the other expression was meant, and the instance that remains is outdated.
-  const wasBrief = changedAt - record.plannedAt! <= DISAGREEMENT_MS_MAX;
-  // Times up to the plan may have run. One before the last write may be in a pause that has left no
-  // trace, because the other expression had no time in it.
-  const runsAfter = Math.max(overriddenAt, record.plannedAt!, stat.mtime);
-  const plannedAt = wasBrief && !wasReplaced ? Math.min(runsAfter, changedAt) : changedAt;
-
   let { runs } = record;
   // If the clock has gone back, the other expression has applied before its instance's `ctime`.
   // If it was far behind, both can be from before the job existed.
   let afterMs = Math.max(ctime, since - CLOCK_STEP_MS_MAX, stat.ctime);
-  for (const { from, until } of [...taken, { from: Infinity, until: Infinity }]) {
-    const endMs = Math.min(from, plannedAt);
+  for (const { from, until } of [...takenPeriodsOf(record), { from: Infinity, until: Infinity }]) {
+    const endMs = Math.min(from, changedAt);
     const firstMs = afterMs < endMs ? (times.after(afterMs) ?? Infinity) : Infinity;
     if (firstMs <= endMs) runs = withSkipped(runs, firstMs, times.last(firstMs, endMs));
     afterMs = Math.max(afterMs, until);
   }
   // Times before the oldest outcome of a full list may have run. Their entry is the first to go.
-  return { plannedAt, runs: runs.slice(-RUNS_MAX) };
+  return runs.slice(-RUNS_MAX);
 }
 
 /** The scheduled times that are due, open or have an outcome, earliest first. */

@@ -7,7 +7,7 @@ import { trackDisagreement } from './disagreement.js';
 import { RUNS_MAX, type EndedRun, type JobRecord, type OpenRun, type SkipReason } from './job-record.js';
 import type { JobZnodes, Pause } from './job-znodes.js';
 import { offPeriodsOf } from './off-period.js';
-import { recoverTimes } from './overridden-times.js';
+import { skipOverriddenTimes } from './overridden-times.js';
 import { timetableOf } from './timetable.js';
 
 const ERROR_LENGTH_MAX = 500;
@@ -195,8 +195,7 @@ function withTimes(stored: JobRecord, situation: Situation): JobRecord {
 
 /** Plans a record whose expression has just been replaced. */
 function planChange(record: JobRecord, changedAt: number, situation: Situation): JobRecord {
-  const { runs, plannedAt } = recoverTimes(record, changedAt, situation);
-  return planFrom(advance(planFrom({ ...record, runs }, plannedAt), changedAt, situation), changedAt);
+  return planFrom({ ...record, runs: skipOverriddenTimes(record, changedAt, situation) }, changedAt);
 }
 
 /**
