@@ -97,15 +97,9 @@ test('a program that outlasts SIGTERM is killed when its lock is lost', async ()
   expect((await jobs.get('lost')).runs).toMatchObject([{ outcome: 'waiting' }]);
 });
 
-test('an ambiguous expression causes one warning, which --quiet does not hide', async () => {
-  await using instance = await start('quartz', 'true', ['--quiet'], '0 0/30 9 ? * 2-6');
-  const warning = await instance.line(({ event }) => event === 'ambiguous_schedule');
-  expect(JSON.stringify(warning)).toMatch(/'0 \*\/30 9 \? \* MON-FRI'.*next times are/);
-  expect((await jobs.get('quartz')).cron).toBe('0 */30 9 ? * 2-6');
-});
-
 test.each([
   [['--cron', '0 6 * * ? *', '--', 'true'], 2, "'0 0 6 * * ? *'"],
+  [['--cron', '0 0/30 9 ? * 2-6', '--', 'true'], 2, "'0 */30 9 ? * MON-FRI'"],
   [['--', 'true'], 2, 'needs --cron'],
   [['--cron', '61 * * * *', '--', 'true'], 2, '61'],
   [['--cron', '@daily', '--time-zone', 'Europe/Nowhere', '--', 'true'], 2, 'Europe/Nowhere'],

@@ -18,18 +18,17 @@ test('shows the times in UTC and in the zone, without a cluster', async () => {
   });
   expect(JSON.parse((await preview(...words, '--json')).stdout)).toMatchObject({
     times: ['2027-03-27T01:30:00.000Z', '2027-03-28T01:00:00.000Z'],
-    warnings: [],
   });
 });
 
-test('says if the expression is ambiguous, or its times end', async () => {
-  expect((await preview('0 9 */1 * 1')).stdout).toMatch(/^(\d.*\n){5}Ambiguous: zkl runs it if the day or/);
+test('says if the times of the expression end', async () => {
   expect((await preview('0 0 0 1 1 * 2001')).stdout).toBe('It has no further times.\n');
   expect((await preview('0 0 0 1 1 * 2999')).stdout).toMatch(/^2999.*\nIt has no further times/);
 });
 
 test.each([
   [['0 0 30 2 *'], 'matches no date'],
+  [['0 9 */1 * 1'], "'0 9 */1 * +1' to require both"],
   [['0', '3', 'a.txt', 'b.txt'], 'in quotes'],
   [['--count', '3'], 'takes one expression'],
   [['@daily', '--time-zone', 'Berlin'], 'Unknown time zone'],

@@ -2,7 +2,7 @@
 /** Compares expressions with `cron`, the package that computes the times of `@nestjs/schedule`. */
 import { CronTime } from 'cron';
 import { expect, it } from 'vitest';
-import { describeAmbiguity } from '../../packages/client-sdk/src/recipes/schedule/ambiguity.js';
+import { rejectAmbiguity } from '../../packages/client-sdk/src/recipes/schedule/ambiguity.js';
 import { Timetable } from '../../packages/client-sdk/src/recipes/schedule/timetable.js';
 
 const START_MS = Date.parse('2020-01-25T07:20Z');
@@ -34,12 +34,12 @@ function unlessRefused<T>(parse: () => T): T | undefined {
   }
 }
 
-it('an expression has the times of @nestjs/schedule, or is refused, or causes a warning', () => {
+it('an expression has the times of @nestjs/schedule, or is refused', () => {
   const [equal, unreported]: [string[], string[]] = [[], []];
   for (const cron of expressions()) {
     const expression = { cron, timeZone: 'UTC' };
-    const ours = unlessRefused(() => new Timetable(expression));
-    if (ours === undefined || describeAmbiguity(expression, START_MS) !== undefined) continue;
+    const ours = unlessRefused(() => (rejectAmbiguity(expression), new Timetable(expression)));
+    if (ours === undefined) continue;
     const theirs = unlessRefused(() => new CronTime(cron, 'UTC'));
     if (theirs === undefined) continue;
     const expected = timesOf((ms) => theirs.getNextDateFrom(new Date(ms), 'UTC').toMillis());

@@ -36,7 +36,6 @@ export { holdsAssignment } from './recipes/partitions/layout.js';
 export { isBareContainer } from './recipes/leader-election/layout.js';
 export { listChanges, type ChangeListing, type PastChange } from './inspect/list-changes.js';
 export { listJobs } from './inspect/list-jobs.js';
-export { localTimeText } from './recipes/schedule/ambiguity.js';
 export { PREVIEW_COUNT_MAX } from './recipes/schedule/preview.js';
 export { settingsOf } from './recipes/schedule/settings.js';
 export { statusOf } from './recipes/schedule/status.js';

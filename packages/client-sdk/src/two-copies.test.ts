@@ -27,15 +27,11 @@ it("instanceof distinguishes an application's subclasses, and rejects other valu
   expect(foreign.filter((value) => value instanceof one.ZklError)).toEqual([]);
 });
 
-it('reports a second schedule of a job on one client, and nothing else', async () => {
-  const reports: string[] = [];
-  const warn = ({ event, path }: one.ClientLogFields, message: string): void => {
-    if (event === 'duplicate_schedule') reports.push(`${path} ${message}`);
-  };
+it('refuses a second schedule of a job on one client, and nothing else', async () => {
   const connect = (): never => {
     throw new Error('No server');
   };
-  const options = { endpoints: ['127.0.0.1:1'], connect, logger: { info: vi.fn(), warn } };
+  const options = { endpoints: ['127.0.0.1:1'], connect, logger: false as const };
   await using client = one.createClient(options);
   await using second = one.createClient(options);
   const cron = '0 3 * * *';
@@ -44,13 +40,6 @@ it('reports a second schedule of a job on one client, and nothing else', async (
   one.schedule(client, 'mails', { cron, path: '/billing' }, vi.fn());
   one.schedule(client, 'report', { cron }, vi.fn());
   one.schedule(second, 'mails', { cron }, vi.fn());
-  await Promise.resolve();
-  expect(reports).toEqual([]);
-  one.schedule(client, 'mails', { cron }, vi.fn());
-  other.schedule(client, 'report', { cron }, vi.fn());
-  await Promise.resolve();
-  expect(reports).toEqual([
-    expect.stringMatching(/^\/schedules\/mails .*void globalThis\.zkl\?\.close\(\)/),
-    expect.stringMatching(/^\/schedules\/report /),
-  ]);
+  expect(() => one.schedule(client, 'mails', { cron }, vi.fn())).toThrow(/mails.*void globalThis\.zkl\?\.close\(\)/);
+  expect(() => other.schedule(client, 'report', { cron }, vi.fn())).toThrow('already schedules report');
 });

@@ -21,7 +21,7 @@ export class BackgroundWork implements OnApplicationBootstrap, OnModuleDestroy {
   readonly #leaderships: Leaderships;
   /** Limits the wait for the jobs, which `ScheduledJob.close` does not. */
   readonly #drain: Drain;
-  #jobs: ReadonlyMap<ScheduledJob, string> = new Map();
+  readonly #jobs = new Map<ScheduledJob, string>();
   #stopped: Promise<void> | undefined;
   #cancelReport: (() => void) | undefined;
 
@@ -57,7 +57,8 @@ export class BackgroundWork implements OnApplicationBootstrap, OnModuleDestroy {
   #start(jobs: readonly Job[], elections: readonly Decorated<string>[]): void {
     this.#cancelReport?.();
     if (this.stopping.aborted) return;
-    this.#jobs = new Map(jobs.map(({ name, options, fn }) => [schedule(this.#client, name, options, fn), name]));
+    // If a shared client already has one of them, the shutdown must still close the earlier ones.
+    for (const { name, options, fn } of jobs) this.#jobs.set(schedule(this.#client, name, options, fn), name);
     for (const { instance, wrapper, method, value } of elections) {
       const left = this.#leaderships.join(value, method.bind(instance));
       // The method may need its provider's hook in order to finish, so it is not awaited earlier.

@@ -46,22 +46,26 @@ function jobsOf(source: Decorated<JobDefinition[]>): Job[] {
   });
 }
 
-/** A job belongs to one decorator and one class. Several modules may list that class. */
+/** `schedule` refuses a second job too, but only after the first has started. */
 function refuseSharedNames(jobs: readonly Job[]): void {
   const byPath = new Map<string, Job>();
   for (const job of jobs) {
     const { path } = settingsOf(job.name, job.options, job.fn, '');
-    const first = byPath.get(path) ?? job;
-    byPath.set(path, first);
-    const isSameDecorator = first.definition === job.definition;
-    if (isSameDecorator && first.source.instance.constructor === job.source.instance.constructor) continue;
-    const cure = isSameDecorator
-      ? 'Override the inherited method in one class, and give it a @Scheduled with another name'
-      : "Pass another name to one of them, as in @Scheduled(cron, { name: 'invoices' })";
+    const first = byPath.get(path);
+    byPath.set(path, job);
+    if (first === undefined) continue;
     throw new Error(
-      `${describe(first)} and ${describe(job)} are both the job ${job.name}, so no job was started. ${cure}`,
+      `${describe(first)} and ${describe(job)} are both the job ${job.name}, so no job was started. ${cureOf(first, job)}`,
     );
   }
+}
+
+function cureOf(first: Job, second: Job): string {
+  if (first.definition !== second.definition)
+    return "Pass another name to one of them, as in @Scheduled(cron, { name: 'invoices' })";
+  return first.source.instance.constructor === second.source.instance.constructor
+    ? 'List the class in the providers of one module, and export it to the others'
+    : 'Override the inherited method in one class, and give it a @Scheduled with another name';
 }
 
 function describe({ source: { instance, key, wrapper }, options }: Job): string {

@@ -164,12 +164,14 @@ describe.each([
     expect(await scheduler.hasStarted()).toBe(!isZkl);
   });
 
-  it('differs: @Cron has a job for each object of a class, and @Scheduled warns', async () => {
+  it('differs: @Cron has a job for each object of a class, and @Scheduled refuses that', async () => {
     using scheduler = schedulerOf(isZkl);
     const providers = [tasksOf(scheduler, 'job')];
-    await start({ imports: [scheduler.module, moduleOf({ providers })], providers });
-    await scheduler.runAll(isZkl ? 1 : 2);
-    expect(scheduler.warnings().includes('take turns')).toBe(isZkl);
+    const imports = [scheduler.module, moduleOf({ providers })];
+    const outcome = await start({ imports, providers }).then(() => 'started', String);
+    expect(outcome).toMatch(isZkl ? 'providers of one module' : 'started');
+    if (isZkl) expect(await scheduler.hasStarted()).toBe(false);
+    else await scheduler.runAll(2);
   });
 
   it.each([{}, { name: 'second' }])('differs: each of two @Scheduled is a job (options: %j)', async (options) => {

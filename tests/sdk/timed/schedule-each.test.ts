@@ -63,11 +63,7 @@ it('close waits for the run of a dropped job, and ends all work of the list', { 
   await scheduleEach(admin, 'tenants', {}, work).close();
   await sleep(61_000);
   expect(await childrenOf(FOLDER)).not.toContain('b');
-  expect([logged('recipe_failed'), logged('duplicate_schedule'), sessions]).toMatchObject([
-    0,
-    0,
-    [{ state: 'closed' }],
-  ]);
+  expect([logged('recipe_failed'), sessions]).toMatchObject([0, [{ state: 'closed' }]]);
 });
 
 it('a dropped job is removed when its last instance has gone', async ({ admin, client, childrenOf, sessions }) => {
@@ -135,6 +131,35 @@ it('an invalid name that has left the list does not keep other jobs from being r
   await keeping.jobs.close();
   await sleep(1_000);
   expect([await childrenOf(FOLDER), logged('recipe_failed')]).toEqual([[], 1]);
+});
+
+it('an ambiguous row keeps its stored times, and the other rows apply', async ({ admin, client }) => {
+  const ambiguous = { name: 'a', cron: '0 0 29 2 0-6', timeZone: 'BST' };
+  await (await start(admin)).jobs.close();
+  const record = JSON.parse((await admin.get(`${FOLDER}/a`)).text()) as object;
+  await admin.set(`${FOLDER}/a`, JSON.stringify({ ...record, cron: ambiguous.cron, timeZone: 'BST' }));
+  const { jobs, work } = await start(client(), []);
+  const errors = jobs.set([ambiguous, { ...ambiguous, name: 'new' }, { ...JOB, name: 'b' }]);
+  expect([...errors.keys()]).toEqual(['a', 'new']);
+  await settle();
+  await runNow(admin);
+  expect(work.mock.calls).toMatchObject([[{ name: 'a' }]]);
+  expect(await new Schedules(admin, FOLDER).list()).toMatchObject([ambiguous, { name: 'b' }]);
+});
+
+it('a client has each list and each of its jobs once', async ({ admin }) => {
+  const single = (name: string, path = FOLDER) => schedule(admin, name, { cron: RARELY, path }, vi.fn());
+  await single('b').ready;
+  const { jobs, set } = await start(admin);
+  expect(() => scheduleEach(admin, 'tenants', {}, vi.fn())).toThrow('already schedules the list tenants');
+  expect(() => single('a')).toThrow('already schedules a');
+  expect([...jobs.set([JOB, { ...JOB, name: 'b' }, { ...JOB, name: 'c' }]).keys()]).toEqual(['b']);
+  await set(JOB, { ...JOB, name: 'b' });
+  expect((await new Schedules(admin, FOLDER).get('b')).instances).toHaveLength(1);
+  single('c');
+  single('tenants', '/schedules');
+  void jobs.close();
+  await single('a').ready;
 });
 
 it('an invalid definition gets one runner, also after a failed read', async ({ admin, client, sessions, logged }) => {

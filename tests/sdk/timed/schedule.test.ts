@@ -127,13 +127,24 @@ describe('an instance of a job', () => {
     expect([(await statusOf(admin)).instances.length, logged('recipe_failed')]).toEqual([1, 1]);
   });
 
-  it('reports an ambiguous expression, and a job that its client already has', async ({ admin, logged }) => {
-    await (await start(admin)).job.close();
+  it('is refused if its client already has the job, until that is closed', async ({ admin }) => {
+    const { job: closed } = await start(admin);
+    void closed.close();
     await start(admin, { path: '/' });
-    await start(admin);
-    expect([logged('duplicate_schedule'), logged('ambiguous_schedule')]).toEqual([0, 0]);
-    await start(admin, { cron: '? 0 29 2 *' });
-    expect([logged('duplicate_schedule'), logged('ambiguous_schedule')]).toEqual([1, 1]);
+    const { work } = await start(admin);
+    await closed.close();
+    await expect(start(admin)).rejects.toMatchObject({ code: 'BAD_ARGUMENTS', path: PATH });
+    await runNow(admin);
+    expect([work.mock.calls.length, (await statusOf(admin)).instances.length]).toEqual([1, 1]);
+  });
+
+  it('is replaced by a hot reload that does not await the close of the old client', async ({ admin, client }) => {
+    const old = client();
+    const before = await start(old);
+    void old.close();
+    const after = await start(client());
+    await runNow(admin);
+    expect([before.work.mock.calls.length, after.work.mock.calls.length]).toEqual([0, 1]);
   });
 
   it(

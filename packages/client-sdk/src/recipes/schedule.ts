@@ -2,7 +2,7 @@ import { checkSetupArguments, checkClient } from '../base/options/call-arguments
 import type { Client } from '../client/api/client.js';
 import { internalsOf, untilClosing } from './internal/internals-of.js';
 import { announce } from './schedule/announce.js';
-import { trackJob } from './schedule/duplicates.js';
+import { reserveJob } from './schedule/duplicates.js';
 import { Runner } from './schedule/runner.js';
 import { settingsOf, type ScheduledRun, type ScheduleOptions } from './schedule/settings.js';
 
@@ -35,12 +35,12 @@ export interface ScheduledJob extends AsyncDisposable {
  * Not guaranteed: that a run happens only once. It is repeated if its process dies before the
  * result is recorded, so derive an idempotency key from `scheduledAt`.
  *
- * A schedule keeps the process alive, and is independent of the function in which it was created. A
- * second call for the same job on one client is another instance, and logs `duplicate_schedule`.
+ * A schedule keeps the process alive, and is independent of the function in which it was created.
  *
  * @param name - The name of the job, without a slash.
  * @param fn - Return only when the work is done; to stop early, throw. It is then tried again.
- * @throws {@link BadArgumentsError} for an invalid name, expression, zone or option.
+ * @throws {@link BadArgumentsError} for an invalid name or option, an invalid or ambiguous
+ *   expression or zone, and a job that this client already has.
  *
  * @example
  * ```ts
@@ -64,11 +64,10 @@ export function schedule(
   checkClient('schedule', client, 'session');
   checkSetupArguments('schedule(client, name, options, fn)', options, arguments[4]);
   const settings = settingsOf(name, options, fn, internalsOf(client).name || 'unnamed');
-  const untrack = trackJob(client, settings);
   const closing = new AbortController();
-  const runner = new Runner(client, announce(client, settings, options.cron), untilClosing(client, closing.signal));
+  reserveJob(client, settings, closing.signal);
+  const runner = new Runner(client, announce(client, settings), untilClosing(client, closing.signal));
   const close = (): Promise<void> => {
-    untrack();
     closing.abort();
     return runner.untilStopped();
   };

@@ -1,8 +1,7 @@
-import { localTimeText, PREVIEW_COUNT_MAX } from '@zkl/client-sdk/internal';
+import { PREVIEW_COUNT_MAX } from '@zkl/client-sdk/internal';
 import { previewSchedule } from '@zkl/client-sdk/recipes/schedule';
 import { type CommandSpec, defineCommand } from '../../framework/command.js';
 import { integerIn } from '../../framework/option-parsers.js';
-import { showName } from '../../output/bytes.js';
 import { EXIT_OK, UsageError } from '../../output/explain-error.js';
 import { showTime } from '../../output/job-tables.js';
 import { parseTime, showJobNamedLike } from './schedules-commands.js';
@@ -18,7 +17,7 @@ export const previewCommand: CommandSpec = defineCommand({
   summary: 'show the next times of a cron expression, without a cluster',
   teaches:
     'Shows each time in UTC and on the clocks of the zone, as a job with this expression would run, also across ' +
-    'daylight saving time. It warns if other schedulers read the expression differently. Put the expression in ' +
+    'daylight saving time. It refuses what `schedule` refuses. Put the expression in ' +
     'quotes. Without one, it shows the job that is named "preview".',
   examples: ["schedules preview '0 3 * * *'", "schedules preview '30 2 * * *' --time-zone Europe/Berlin --count 10"],
   options: [
@@ -41,16 +40,23 @@ export const previewCommand: CommandSpec = defineCommand({
     if (other !== undefined) throw new UsageError(`--${other} does not apply to an expression`, 'Remove it.');
     const timeZone = givenZone ?? 'UTC';
     const from = parseTime(after, 'Pass a date, a time and Z or an offset, such as 2027-03-27T12:00:00Z.');
-    const { times, warnings } = previewSchedule({ cron, timeZone, count: count ?? COUNT, after: from });
+    const { times } = previewSchedule({ cron, timeZone, count: count ?? COUNT, after: from });
     const { output } = context;
-    const fields = { command: COMMAND, cron, timeZone, times: times.map((time) => time.toISOString()), warnings };
+    const fields = { command: COMMAND, cron, timeZone, times: times.map((time) => time.toISOString()) };
     output.answer(fields, () =>
       [
-        ...times.map((time) => `${showTime(time)}  ${localTimeText(time.getTime(), timeZone)}`),
+        ...times.map((time) => `${showTime(time)}  ${showLocalTime(time, timeZone)}`),
         ...(times.length < (count ?? COUNT) ? ['It has no further times.'] : []),
-        ...warnings.map((warning) => output.style.warn(`Ambiguous: ${showName(warning)}.`)),
       ].join('\n'),
     );
     return EXIT_OK;
   },
 });
+
+/** What the clocks of a zone show, such as `Sun 2027-03-28 03:00:00 GMT+2`. */
+function showLocalTime(time: Date, timeZone: string): string {
+  const format = new Intl.DateTimeFormat('en', { timeZone, weekday: 'short', timeZoneName: 'shortOffset' });
+  const parts = format.formatToParts(time);
+  const [day, offset] = ['weekday', 'timeZoneName'].map((name) => parts.find(({ type }) => type === name)?.value);
+  return `${day} ${time.toLocaleString('sv-SE', { timeZone, dateStyle: 'short', timeStyle: 'medium' })} ${offset}`;
+}

@@ -27,10 +27,6 @@ export interface ClientLogFields {
    *   aborted, or `drainTimeoutMs` after `close()`; or a job has returned, but its success is not
    *   recorded by then.
    * - `job_failed`: an attempt of a scheduled job has failed, or was cancelled.
-   * - `ambiguous_schedule`: a job's expression or zone means other times in other schedulers; once
-   *   for each call of `schedule`.
-   * - `duplicate_schedule`: `schedule` was called for a job that this client already has, so both
-   *   functions take turns. Rename one, or after a hot reload close the old client first.
    * - `clock_skew`: a schedule found this machine's clock over a minute away from the leader's.
    * - `suspicious_argument`: a session timeout looks like seconds; once.
    * - `timeout_shortened`: the servers granted a shorter session timeout than was requested; once

@@ -1,16 +1,23 @@
 import { expect, it } from 'vitest';
-import { describeAmbiguity } from './ambiguity.js';
+import { withExplicitRanges } from './cron-fields.js';
 import { settingsOf } from './settings.js';
 import { Timetable } from './timetable.js';
 
 const SATURDAY_MS = Date.parse('2030-01-05T07:20Z');
 const settings = (cron: string, timeZone?: string) =>
   settingsOf('job', { cron, timeZone }, () => undefined, 'instance');
-const warningOf = (cron: string, timeZone?: string) =>
-  describeAmbiguity({ ...settings(cron, timeZone), cron }, SATURDAY_MS);
+
+function refusalOf(cron: string, timeZone?: string): string | undefined {
+  try {
+    return void settings(cron, timeZone);
+  } catch (error) {
+    expect(error).toMatchObject({ code: 'BAD_ARGUMENTS', message: expect.stringContaining('Ambiguous') });
+    return String(error);
+  }
+}
 
 function timesOf(cron: string) {
-  const timetable = new Timetable(settings(cron));
+  const timetable = new Timetable({ cron: withExplicitRanges(cron), timeZone: 'UTC' });
   let ms = SATURDAY_MS;
   return Array.from({ length: 40 }, () => (ms = timetable.after(ms)!));
 }
@@ -32,34 +39,27 @@ it.each([
   ['? 9 * * *', '* 9 * * *', '* 9 * * *'],
 ])('%s is spelled %s, or %s for its other meaning', (cron, same, other) => {
   for (const spelling of [same, other]) {
-    expect(warningOf(cron)).toContain(`'${spelling}'`);
-    expect(warningOf(spelling)).toBeUndefined();
+    expect(refusalOf(cron)).toContain(`'${spelling}'`);
+    expect(refusalOf(spelling)).toBeUndefined();
   }
-  expect(warningOf(cron)).toContain(`'${same}' to keep these times`);
+  expect(refusalOf(cron)).toContain(`'${same}' for zkl's times`);
   expect(timesOf(same)).toEqual(timesOf(cron));
 });
 
 it.each(['30 0 9 1-7 * MON', '0 0 9 1-7 * MON 2031'])('%s has no other spelling', (cron) => {
-  expect(warningOf(cron)).toContain('two jobs');
-});
-
-it('names the next three times in the zone of the job', () => {
-  expect(warningOf('0 0 9 ? * 2-6', 'Asia/Tokyo')).toMatch(
-    /times are Tue 2030-01-08 09:00:00 GMT\+9, Wed 2030-01-09 09:00:00 GMT\+9, Thu 2030-01-10 09:00:00 GMT\+9$/,
-  );
-  expect(warningOf('0 0 9 ? * 2 2020')).toContain('no further times');
+  expect(refusalOf(cron)).toContain('two jobs');
 });
 
 it.each([
   ...['@daily', '0 9 1,15 * MON', '0 9 ? * 1-5', '0 0 9 * * 1-5', '0 0 9 * * ?', '0/5 9 * * *'],
   ...['0 0 9 ? * MON-FRI', '0 0 9 ? * FRI#3', '0 0 9 ? * 0', '0 0 9 ? * 1-7', '0 0 9 ? * *', '0 0 12 1/5 * ?'],
   ...['0 9 * * 2/2', '0 9 * * +1/2', '0 9 * * 1/2,5L', '0 9 1-31 * 0-6', '0 9 1 * 0-5,6L'],
-])('%s causes no warning', (cron) => expect(warningOf(cron)).toBeUndefined());
+])('%s is accepted', (cron) => expect(refusalOf(cron)).toBeUndefined());
 
-it('warns of a zone that is an abbreviation', () => {
-  expect(warningOf('0 9 * * *', 'BST')).toMatch(/'Asia\/Dhaka' to keep these times.*09:00:00 GMT\+6$/);
-  for (const zone of ['IST', 'cst', 'EST']) expect(warningOf('@daily', zone)).toContain('abbreviation');
-  for (const zone of ['UTC', 'GMT', 'CET', 'Japan', 'Europe/London']) expect(warningOf('@daily', zone)).toBeUndefined();
+it('refuses a zone that is an abbreviation', () => {
+  expect(refusalOf('0 9 * * *', 'BST')).toMatch(/'Asia\/Dhaka'.*'Europe\/London'/);
+  for (const zone of ['IST', 'cst', 'EST']) expect(refusalOf('@daily', zone)).toContain('abbreviation');
+  for (const zone of ['UTC', 'GMT', 'CET', 'Japan', 'Europe/London']) expect(refusalOf('@daily', zone)).toBeUndefined();
 });
 
 it.each([

@@ -3,27 +3,38 @@
  * as a success. On one client that is a mistake: a copied name, or a hot reload, after which the
  * old code would keep running unnoticed.
  */
+import { badArguments } from '../../base/options/validate.js';
+import { onAbort } from '../../base/signals/on-abort.js';
 import type { Drain } from '../../engine/work/drain.js';
-import { internalsOf } from '../internal/internals-of.js';
+import { drainOf } from '../internal/internals-of.js';
 import type { JobSettings } from './settings.js';
 
 /** By the drain of a client, the paths of its open jobs. */
-type OpenJobs = WeakMap<Drain, Set<{ readonly path: string }>>;
+type OpenJobs = WeakMap<Drain, Set<string>>;
 
 /** Global, because a reload may evaluate this module again as well. */
-const OPEN_JOBS = Symbol.for('zkl.openJobs');
+const OPEN_JOBS = Symbol.for('zkl.jobPaths');
 
-/** Reports a job that its client already has. Call the result when the job is closed. */
-export function trackJob(client: object, { name, path }: JobSettings): () => void {
-  const { drain, diagnostics } = internalsOf(client);
-  const all = ((globalThis as { [OPEN_JOBS]?: OpenJobs })[OPEN_JOBS] ??= new WeakMap());
+/**
+ * Reserves a job's path in its client until `closed` is aborted.
+ *
+ * @throws {@link BadArgumentsError} if the client already has that job.
+ */
+export function reserveJob(
+  client: object,
+  { name, path }: Pick<JobSettings, 'name' | 'path'>,
+  closed: AbortSignal,
+): void {
+  const drain = drainOf(client);
+  if (drain.closing.aborted) return;
+  const all = ((globalThis as { [OPEN_JOBS]?: OpenJobs })[OPEN_JOBS] ??= new WeakMap() as OpenJobs);
   const jobs = all.get(drain) ?? new Set();
-  if (!drain.closing.aborted && [...jobs].some((job) => job.path === path))
-    diagnostics.report(
-      { event: 'duplicate_schedule', path },
-      `This client already schedules the job ${name}, so the old and the new function take turns. Give each job its own name. After a hot reload, close the old client before you create one: void globalThis.zkl?.close()`,
+  if (jobs.has(path))
+    throw badArguments(
+      `This client already schedules ${name}`,
+      'Give each job its own name, or close the other first. After a hot reload, close the old client and create a new one: void globalThis.zkl?.close()',
+      path,
     );
-  const own = { path };
-  all.set(drain, jobs.add(own));
-  return () => void jobs.delete(own);
+  all.set(drain, jobs.add(path));
+  onAbort(closed, () => jobs.delete(path));
 }

@@ -5,12 +5,13 @@ import { diagnosticsOf, internalsOf, untilClosing } from '../internal/internals-
 import { PATIENTLY } from '../internal/own-znode.js';
 import { SessionUse } from '../internal/shared-session.js';
 import { announce } from './announce.js';
-import { trackJob } from './duplicates.js';
+import { reserveJob } from './duplicates.js';
 import { parseRecord, type Expression } from './job-record.js';
 import { readJob } from './job-znodes.js';
 import { AbsenceLog } from './off-period.js';
 import { Runner } from './runner.js';
 import { settingsOf, type JobSettings, type ScheduledRun, type ScheduleOptions } from './settings.js';
+import { timetableOf } from './timetable.js';
 import { UnlistedJobs } from './unlisted-jobs.js';
 
 /** Options of `scheduleEach`, which apply to all its jobs. */
@@ -51,11 +52,13 @@ export class JobList {
   readonly #closing = new AbortController();
   readonly #stopping: AbortSignal;
   readonly #entries = new Map<string, Entry>();
-  /** Includes those of unlisted jobs whose last attempt is still running. */
-  readonly #runners = new Set<Runner>();
+  /**
+   * Each with the controller that frees its job's name. Includes those of unlisted jobs whose last
+   * attempt is still running.
+   */
+  readonly #runners = new Map<Runner, AbortController>();
   readonly #unlisted: UnlistedJobs;
   readonly #absences = new AbsenceLog();
-  readonly #untrack: () => void;
 
   constructor(
     client: Pick<Client, 'session'>,
@@ -66,12 +69,13 @@ export class JobList {
     const instance = internalsOf(client).name || 'unnamed';
     // The folder is validated like a job, so that a wrong option throws before the first `set`.
     this.#folder = settingsOf(folder, { ...options, cron: '@daily' }, fn as JobSettings['fn'], instance);
+    // The slash tells the list from a job that has the folder's name.
+    reserveJob(client, { name: `the list ${folder}`, path: `${this.#folder.path}/` }, this.#closing.signal);
     this.#client = client;
     this.#options = options;
     this.#fn = fn;
     this.#stopping = untilClosing(client, this.#closing.signal);
     this.#unlisted = new UnlistedJobs(client, this.#folder, this.#stopping);
-    this.#untrack = trackJob(client, this.#folder);
   }
 
   set(definitions: readonly JobDefinition[]): ReadonlyMap<string, ZklError> {
@@ -95,9 +99,9 @@ export class JobList {
   }
 
   async close(): Promise<void> {
-    this.#untrack();
     this.#closing.abort();
-    await Promise.all([...this.#runners].map((runner) => runner.untilStopped()));
+    for (const reservation of this.#runners.values()) reservation.abort();
+    await Promise.all([...this.#runners.keys()].map((runner) => runner.untilStopped()));
   }
 
   #define(definition: JobDefinition): Entry {
@@ -105,8 +109,8 @@ export class JobList {
     const known = this.#entries.get(name);
     if (known !== undefined && known.definition.cron === cron && known.definition.timeZone === timeZone) return known;
     try {
-      const settings = announce(this.#client, this.#settingsOf(definition), cron);
-      known?.runner?.update(settings);
+      const settings = this.#settingsOf(definition);
+      known?.runner?.update(announce(this.#client, settings));
       return { definition, runner: known?.runner ?? this.#start(name, settings, this.#unlisted.droppedAt(name)) };
     } catch (error) {
       if (!isZklError(error, 'BAD_ARGUMENTS')) throw error;
@@ -120,8 +124,11 @@ export class JobList {
   }
 
   #start(name: string, settings: JobSettings, droppedAt: number | undefined): Runner {
-    const runner = new Runner(this.#client, settings, this.#stopping, this.#absences.onListed(name, droppedAt));
-    this.#runners.add(runner);
+    const reservation = new AbortController();
+    reserveJob(this.#client, settings, reservation.signal);
+    const absences = this.#absences.onListed(name, droppedAt);
+    const runner = new Runner(this.#client, announce(this.#client, settings), this.#stopping, absences);
+    this.#runners.set(runner, reservation);
     return runner;
   }
 
@@ -131,13 +138,12 @@ export class JobList {
     const droppedAt = this.#unlisted.droppedAt(name);
     entry.isRestoring = true;
     try {
-      const stored = await this.#readExpression(this.#settingsOf({ name, cron: this.#folder.cron }).path);
+      const settings = this.#settingsOf({ name, cron: this.#folder.cron });
+      const stored = await this.#readExpression(settings.path);
       if (stored === undefined || this.#entries.get(name) !== entry || this.#stopping.aborted) return;
-      entry.runner = this.#start(
-        name,
-        announce(this.#client, this.#settingsOf({ ...stored, name }), stored.cron),
-        droppedAt,
-      );
+      // Throws if it is invalid. One that is only ambiguous keeps the times that the job has had.
+      timetableOf(stored);
+      entry.runner = this.#start(name, { ...settings, cron: stored.cron, timeZone: stored.timeZone }, droppedAt);
     } catch (err) {
       // With an invalid name or stored expression there is no previous definition to run.
       if (this.#stopping.aborted || isZklError(err, 'BAD_ARGUMENTS')) return;
@@ -171,6 +177,7 @@ export class JobList {
   }
 
   async #retire(name: string, runner: Runner): Promise<void> {
+    this.#runners.get(runner)!.abort();
     await runner.retire();
     this.#runners.delete(runner);
     if (runner.session !== undefined) await this.#unlisted.onLeft(runner.session, name);

@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest';
 import { BadArgumentsError } from '../../base/api/zkl-error.js';
-import { describeAmbiguity } from './ambiguity.js';
 import { previewSchedule, type PreviewOptions } from './preview.js';
 
 const timesOf = (options: PreviewOptions): string[] =>
@@ -20,8 +19,8 @@ it('shows a time that the clocks skip or repeat once', () => {
 
 it.each([undefined, null])('has five times from now, in UTC if the zone is %s', (timeZone) => {
   const nowMs = Date.now();
-  const { times, warnings } = previewSchedule({ cron: '0 3 * * *', timeZone: timeZone as undefined });
-  expect([times.map((time) => time.getUTCHours()), warnings]).toEqual([[3, 3, 3, 3, 3], []]);
+  const { times } = previewSchedule({ cron: '0 3 * * *', timeZone: timeZone as undefined });
+  expect(times.map((time) => time.getUTCHours())).toEqual([3, 3, 3, 3, 3]);
   expect(Math.ceil((times[0]!.getTime() - nowMs) / 86_400_000)).toBe(1);
 });
 
@@ -30,17 +29,12 @@ it('ends with the years of the expression', () => {
   expect(timesOf({ cron: '0 0 0 1 1 * 2001' })).toEqual([]);
 });
 
-it('has the warnings that a job logs, also about the text before it is rewritten', () => {
-  const expression = { cron: '0 9 * * 1/2', timeZone: 'BST' };
-  const { warnings } = previewSchedule(expression);
-  expect(warnings).toEqual([expect.stringContaining('@nestjs/schedule'), expect.stringContaining('abbreviation')]);
-  expect(describeAmbiguity(expression, 0)).toContain(warnings.join('. '));
-});
-
 it.each([
   [{ cron: '0 0 30 2 *' }, 'matches no date'],
   [{ cron: '0 25 * * *' }, 'Invalid cron expression'],
   [{ cron: '0 6 * * ? *' }, 'EventBridge'],
+  [{ cron: '0 9 * * 1/2' }, '@nestjs/schedule'],
+  [{ cron: '@daily', timeZone: 'BST' }, 'abbreviation'],
   [{}, 'Invalid cron expression'],
   ['0 3 * * *', "Pass { cron: '0 3 * * *' }"],
   [{ cron: '@daily', timeZone: 'Mars/Olympus' }, 'Unknown time zone'],

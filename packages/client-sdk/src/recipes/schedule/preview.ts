@@ -1,6 +1,5 @@
 import { checkSetupArguments } from '../../base/options/call-arguments.js';
 import { badArguments, onlyKnown, show, wholeNumber } from '../../base/options/validate.js';
-import { ambiguitiesOf } from './ambiguity.js';
 import { requireExpression, type ScheduleOptions } from './settings.js';
 import { timetableOf } from './timetable.js';
 
@@ -21,8 +20,6 @@ export interface PreviewOptions extends Pick<ScheduleOptions, 'cron' | 'timeZone
 export interface SchedulePreview {
   /** The `scheduledAt` of the next runs. There are fewer, or none, if the years of `cron` end. */
   readonly times: readonly Date[];
-  /** What other schedulers read differently, and what to write instead. They quote the input. */
-  readonly warnings: readonly string[];
 }
 
 /**
@@ -32,14 +29,14 @@ export interface SchedulePreview {
  * Not guaranteed: the same times as on a machine whose rules for the time zone are older or newer.
  *
  * @throws {@link BadArgumentsError} for an expression or a zone that `schedule` refuses, such as
- *   one that matches no date, and for an invalid option.
+ *   one that is ambiguous or matches no date, and for an invalid option.
  *
  * @example
  * ```ts
  * import { previewSchedule } from '@zkl/client-sdk';
  *
- * const { times, warnings } = previewSchedule({ cron: '30 2 * * *', timeZone: 'Europe/Berlin' });
- * console.log(times, warnings);
+ * const { times } = previewSchedule({ cron: '30 2 * * *', timeZone: 'Europe/Berlin' });
+ * console.log(times);
  * ```
  */
 export function previewSchedule(options: PreviewOptions): SchedulePreview {
@@ -56,6 +53,5 @@ export function previewSchedule(options: PreviewOptions): SchedulePreview {
   const afterMs = Number(typeof after?.getTime === 'function' ? after.getTime() : NaN);
   if (!(afterMs >= 0 && afterMs < AFTER_MS_MAX))
     throw badArguments(`Invalid after: ${show(after)}`, 'Pass a Date in the years 1970 to 2999');
-  const times = timetable.next(afterMs, count).map((ms) => new Date(ms));
-  return { times, warnings: ambiguitiesOf({ cron, timeZone }) };
+  return { times: timetable.next(afterMs, count).map((ms) => new Date(ms)) };
 }

@@ -33,7 +33,8 @@ export interface ScheduledJobs extends AsyncDisposable {
  *
  * @param folder - The jobs are named `FOLDER/NAME`. Give each list its own folder.
  * @param fn - Runs in the async context of this call, whoever calls `set`.
- * @throws {@link BadArgumentsError} for an invalid folder, zone or option.
+ * @throws {@link BadArgumentsError} for an invalid folder, zone or option, and for a folder that
+ *   this client already has a list for.
  *
  * @example
  * ```ts

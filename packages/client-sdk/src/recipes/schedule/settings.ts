@@ -1,6 +1,6 @@
 import { SESSION_TIMEOUT_MS_MAX } from '@zkl/wire';
 import { badArguments, onlyKnown, show, wholeNumber } from '../../base/options/validate.js';
-import { rejectShiftedFields } from './ambiguity.js';
+import { rejectAmbiguity, rejectShiftedFields } from './ambiguity.js';
 import { withExplicitRanges } from './cron-fields.js';
 import type { Expression } from './job-record.js';
 import { jobPath, SCHEDULES_PATH } from './job-znodes.js';
@@ -92,6 +92,7 @@ export function requireExpression({ cron, timeZone }: Expression): Expression {
   if (typeof cron === 'string') rejectShiftedFields(cron);
   // Throws if the expression or the zone is invalid.
   timetableOf({ cron, timeZone });
+  rejectAmbiguity({ cron, timeZone });
   return { cron: withExplicitRanges(cron), timeZone };
 }
 
