@@ -33,7 +33,7 @@ const PG = `declare module 'pg' {
     on(event: 'error', listener: (error: Error) => void): this;
     on(event: 'connect', listener: (connection: PoolClient) => void): this;
     connect(): Promise<PoolClient>;
-    query(text: string, values?: unknown[]): Promise<{ rowCount: number | null; rows: any[] }>;
+    query(text: string, values?: unknown[]): Promise<{ command: string; rowCount: number | null; rows: any[] }>;
   }
 }`;
 

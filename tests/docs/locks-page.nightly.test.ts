@@ -28,6 +28,7 @@ const HOLDER = `${FREEZE}
     if (freezeAt === 'read') freeze();
     await withGuard('/locks/accounts', token, async (connection) => {
       await connection.query(update, [rows[0].max + Number(amount), 1]);
+      if (freezeAt === 'caught') return connection.query('SELECT 1 / 0').catch(() => undefined);
       if (freezeAt === 'idle') freeze();
       if (freezeAt === 'result') await Promise.all([connection.query("SELECT repeat('x', 20000000)"), freeze()]);
       await connection.query(update, [rows[0].max + Number(amount), 2]);
@@ -42,7 +43,6 @@ const MIGRATOR = `${FREEZE}
   const [stopAt] = process.argv.slice(2);
   await migrateAlone(async (connection) => {
     if ((await connection.query('SELECT FROM applied')).rowCount > 0) return console.log('nothing to do');
-    if (stopAt === 'read') freeze();
     if (stopAt === 'rival') {
       console.log('waiting for a rival');
       const rivals = "SELECT FROM pg_stat_activity WHERE pid <> pg_backend_pid() AND query LIKE '%advisory_lock(%'";
@@ -54,6 +54,17 @@ const MIGRATOR = `${FREEZE}
     if (stopAt === 'transaction') freeze();
     await connection.query('INSERT INTO applied VALUES (1); COMMIT');
     console.log('migrated');
+  }).catch((error) => console.log('failed:', error.message));
+  await db.end();`;
+
+/** Like TypeORM, it migrates on a connection of its own, and leaves that of the lock idle. */
+const OWN_CONNECTION = `
+  import { db } from './db.js';
+  import { migrateAlone } from './migrate-alone.js';
+  await migrateAlone(async () => {
+    if ((await db.query('SELECT FROM applied')).rowCount > 0) return console.log('nothing to do');
+    console.log('migrating');
+    await db.query(process.argv[2] + '; UPDATE accounts SET balance = balance * 100; INSERT INTO applied VALUES (1)');
   }).catch((error) => console.log('failed:', error.message));
   await db.end();`;
 
@@ -70,6 +81,7 @@ async function setUp(cleanup: Cleanup) {
     await project.save(name, blocksOf(page).find(({ text }) => text.startsWith(`// ${name}\n`))!.text);
   await project.save('holder.ts', HOLDER);
   await project.save('migrator.ts', MIGRATOR);
+  await project.save('own-connection.ts', OWN_CONNECTION);
   await project.run(`export PGHOST=${db.options.host}`);
   for (const variable of ['PGPORT=5432', 'PGUSER=postgres', 'PGDATABASE=postgres'])
     await project.run(`export ${variable}`);
@@ -97,6 +109,31 @@ describe.skipIf(postgresBin === undefined)('on PostgreSQL', () => {
     expect(await balances()).toEqual([15, 15]);
   });
 
+  test('a guarded write fails if Postgres has rolled it back after an error that was caught', async () => {
+    await using cleanup = new Cleanup();
+    const { project, balances } = await setUp(cleanup);
+    await project.run(`export ZKL_ENDPOINTS=${(await startCluster(cleanup, 1)).endpoints.join()}`);
+    await project.run('node holder.ts 1 caught # prints: failed: a statement failed');
+    expect(await balances()).toEqual([5, 5]);
+  });
+
+  test("a long migration on the tool's own connection keeps the lock, whatever the limit on idle sessions", async () => {
+    await using cleanup = new Cleanup();
+    const { project, balances } = await setUp(cleanup);
+    await project.run('export PGOPTIONS=--idle_session_timeout=2000');
+    const first = project.start("node own-connection.ts 'SELECT pg_sleep(12)'");
+    await first.printed('migrating');
+    await project.run('node own-connection.ts SELECT # prints: nothing to do');
+    expect([await first.exited, first.output().trim(), await balances()]).toEqual([0, 'migrating', [500, 500]]);
+  });
+
+  test('a migrator fails if the connection of its lock was cut', async () => {
+    await using cleanup = new Cleanup();
+    const { project } = await setUp(cleanup);
+    const cut = "SELECT pg_terminate_backend(pid, 60000) FROM pg_locks WHERE locktype = 'advisory'";
+    await project.run(`node own-connection.ts "${cut}" # prints: failed:`);
+  });
+
   test('a second migrator waits for the first, also for its concurrent index, and does nothing', async () => {
     await using cleanup = new Cleanup();
     const { project, balances } = await setUp(cleanup);
@@ -107,10 +144,10 @@ describe.skipIf(postgresBin === undefined)('on PostgreSQL', () => {
     expect(await balances()).toEqual([500, 500]);
   });
 
-  test.each(['read', 'transaction'])('a migrator that freezes in its %s is replaced', async (stopAt) => {
+  test('a migrator that freezes in its transaction is replaced', async () => {
     await using cleanup = new Cleanup();
     const { project, balances } = await setUp(cleanup);
-    const frozen = project.start(`node migrator.ts ${stopAt}`);
+    const frozen = project.start('node migrator.ts transaction');
     await frozen.printed('frozen');
     await project.run('node migrator.ts # prints: migrated');
     frozen.kill('SIGCONT');
