@@ -46,8 +46,7 @@ describe('cancel', () => {
     expect(run).toMatchObject({ ...CANCELLED, scheduledAt, attempts: 1, error: 'The run was cancelled' });
     expect([signal.reason, logged('job_failed')]).toMatchObject([{ code: 'CANCELLED', retryable: false }, 1]);
     await sleep(1_000);
-    const problems = [{ kind: 'failed', message: expect.stringMatching(/was cancelled$/) as unknown }];
-    expect(await jobs.get('job')).toMatchObject({ runs: [run], problems });
+    expect(await jobs.get('job')).toMatchObject({ runs: [run], problems: [] });
     work.mockImplementation((again) => sleep(100).then(() => again.signal.throwIfAborted()));
     await jobs.retry('job');
     await sleep(200);

@@ -303,7 +303,7 @@ groups:
           summary: '{{ $labels.cluster_id }}: scheduled jobs with the problem {{ $labels.kind }}: {{ $value }}'
           description: >-
             See the instances and runs with `zkl schedules PATH`. Start the service of a job that
-            has no instance, restart an instance whose run hangs, and finish a deploy that changes
-            the expression. Only if the job is obsolete, run `zkl schedules remove PATH`. `zkl
-            status` shows the details.
+            has no instance, end a run that hangs with `zkl schedules cancel PATH`, and finish a
+            deploy that changes the expression. Only if the job is obsolete, run `zkl schedules
+            remove PATH`. `zkl status` shows the details.
           runbook_url: 'docs/operating/problems.md#zkljobunhealthy'

@@ -150,7 +150,7 @@ async function run(...[schedules, [name = ''], options]: Parameters<Action>): Re
   await schedules.runNow(name, options);
   const text = `requested a run of ${showName(name)}: ${AFTER_REQUEST}`;
   if (job?.problems.some(({ kind }) => kind === 'failed') !== true) return { text };
-  const time = showTime(failedTimes(job)[0]);
+  const time = showTime(failedTimes({ runs: job.runs.filter(({ isCancelled }) => !isCancelled) })[0]);
   return {
     text: `${text}\nIt does not repeat the run that has failed. For that, use \`schedules retry NAME ${time}\`.`,
   };
@@ -169,7 +169,7 @@ async function retry(...[schedules, [name = '', time], options]: Parameters<Acti
 }
 
 /** The times whose latest outcome is a failure, newest first. */
-function failedTimes({ runs }: JobStatus): Date[] {
+function failedTimes({ runs }: Pick<JobStatus, 'runs'>): Date[] {
   const latest = new Map(runs.toReversed().map((each) => [each.scheduledAt.getTime(), each]));
   const failed = [...latest.values()].filter(({ outcome, reason }) => outcome === 'failed' || reason === 'late');
   return failed.map(({ scheduledAt }) => scheduledAt).reverse();

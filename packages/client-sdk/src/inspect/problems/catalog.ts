@@ -91,7 +91,7 @@ export const PROBLEMS = {
     'Read the error with `zkl schedules PATH`, and fix its cause. Then repeat the run with `zkl schedules retry PATH`.',
   ),
   ZklJobUnhealthy: warning(
-    'See the instances and runs with `zkl schedules PATH`. Start the service of a job that has no instance, restart an instance whose run hangs, and finish a deploy that changes the expression. Only if the job is obsolete, run `zkl schedules remove PATH`.',
+    'See the instances and runs with `zkl schedules PATH`. Start the service of a job that has no instance, end a run that hangs with `zkl schedules cancel PATH`, and finish a deploy that changes the expression. Only if the job is obsolete, run `zkl schedules remove PATH`.',
   ),
 } as const satisfies Record<string, ProblemKind>;
 

@@ -68,3 +68,15 @@ it('a command that is given again applies to the latest pause', () => {
 it('a success after a step back of the clock ends the problem', () => {
   expect(openFailure(jobWith('succeeded', 'failed').runs.toReversed())).toBeUndefined();
 });
+
+it('takes a cancelled run for no failure, and repeats it by default only if none has failed', () => {
+  const withLastCancelled = ({ runs, ...record }: JobRecord): JobRecord => ({
+    ...record,
+    runs: runs.with(-1, { ...runs.at(-1)!, isCancelled: true }),
+  });
+  const [alone, afterFailure] = [jobWith('succeeded', 'failed'), jobWith('failed', 'failed')].map(withLastCancelled);
+  const repeatedAt = (record: JobRecord) => retry(record).current?.scheduledAt;
+  expect([openFailure(alone!.runs), repeatedAt(alone!)]).toEqual([undefined, alone!.runs[1]!.scheduledAt]);
+  const [failure] = afterFailure!.runs;
+  expect([openFailure(afterFailure!.runs), repeatedAt(afterFailure!)]).toEqual([failure, failure!.scheduledAt]);
+});

@@ -5,8 +5,15 @@ import type { JobZnodes } from './job-znodes.js';
 
 const isFailure = ({ outcome, reason }: EndedRun): boolean => outcome === 'failed' || reason === 'late';
 
-/** The latest run that has failed or was too late, unless one has succeeded since. */
+/**
+ * The latest run that has failed or was too late, unless one has succeeded since. A cancelled run
+ * does not count, because an operator has decided on it.
+ */
 export function openFailure(runs: readonly EndedRun[]): EndedRun | undefined {
+  return lastUnrepaired(runs.filter((run) => run.isCancelled !== true));
+}
+
+function lastUnrepaired(runs: readonly EndedRun[]): EndedRun | undefined {
   let failure: EndedRun | undefined;
   for (const run of runs) {
     // Repeating an earlier time does not repair a later one.
@@ -20,7 +27,7 @@ export function openFailure(runs: readonly EndedRun[]): EndedRun | undefined {
 /** What an operator asks to repeat. */
 export interface RetryRequest {
   readonly name: string;
-  /** Default: the time of {@link openFailure}. */
+  /** Default: the time of {@link openFailure}, or else of a cancelled run. */
   readonly scheduledAt: number | undefined;
   readonly nowMs: number;
 }
@@ -55,7 +62,7 @@ export function reopen(
 
 function findFailure({ runs }: JobRecord, { name, scheduledAt }: RetryRequest): EndedRun {
   const lastFor = (ms: number): EndedRun | undefined => runs.findLast((run) => isSameSecond(run.scheduledAt, ms));
-  const run = scheduledAt === undefined ? openFailure(runs) : lastFor(scheduledAt);
+  const run = scheduledAt === undefined ? (openFailure(runs) ?? lastUnrepaired(runs)) : lastFor(scheduledAt);
   if (run !== undefined && isFailure(run)) return run;
   const times = runs.filter((each) => isFailure(each) && lastFor(each.scheduledAt) === each);
   const hint =

@@ -33,7 +33,10 @@ const CANCEL_WAIT_MS = 30_000;
 
 /** Options of {@link Schedules.retry}. */
 export interface RetryOptions extends CallOptions {
-  /** A time among the job's `runs` that has failed. Default: the one of the problem `failed`. */
+  /**
+   * A time among the job's `runs` that has failed. Default: the one of the problem `failed`, or
+   * else the latest that was cancelled since the last success.
+   */
   readonly scheduledAt?: Date | undefined;
 }
 

@@ -122,8 +122,7 @@ function describeUnplanned(record: JobRecord | undefined, znodes: JobZnodes, now
 function describeFailure(runs: readonly EndedRun[]): string | undefined {
   const last = openFailure(runs);
   if (last === undefined) return undefined;
-  const failed = last.isCancelled === true ? 'was cancelled' : `failed: ${last.error ?? ''}`;
-  const what = last.outcome === 'skipped' ? 'was skipped, because it was too late' : failed;
+  const what = last.outcome === 'skipped' ? 'was skipped, because it was too late' : `failed: ${last.error ?? ''}`;
   return `The run for ${timeText(last.until ?? last.scheduledAt)} ${what}`;
 }
 

@@ -56,7 +56,7 @@ export function JobActions({ job }: { readonly job: Job }) {
   const open = job.runs.find(({ outcome }) => outcome === 'running' || outcome === 'waiting');
   const hasFailed = job.problems.some(({ kind }) => kind === 'failed');
   const offered: Action[] = ['run', job.isPaused ? 'resume' : 'pause', 'remove'];
-  if (hasFailed) offered.unshift('retry');
+  if (hasFailed || (open === undefined && job.runs[0]?.isCancelled)) offered.unshift('retry');
   if (open !== undefined) offered.unshift('cancel');
   const choose = (action: Action): void => {
     setScheduledAt(action === 'cancel' ? open?.scheduledAt : undefined);
