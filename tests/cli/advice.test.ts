@@ -39,9 +39,21 @@ test('--from-file warns of a byte-order mark and CRLF in text, and `get` shows t
   expect((await site.run(['get', path])).stdout).toContain(String.raw`"\u{feff}a\r\n"`);
 });
 
-test('the shell and `txn` warn if JSON data has lost its quotes', async () => {
-  const { stderr } = await zkl(['--endpoints', site.endpoint], { stdin: 'put /json {"a":1}\n' });
-  expect(stderr).toContain('leaves {a:1}');
-  expect(await site.dump('/json')).toEqual({ '.': '{a:1}' });
-  expect(await stderrOf('txn', 'set /json {"a":2}')).toContain('leaves {a:2}');
+test('the shell and `txn` refuse JSON that would lose its quotes', async () => {
+  const path = await site.tree({ '.': 'kept' });
+  for (const { stderr } of [
+    await zkl(['--endpoints', site.endpoint], { stdin: `put ${path} {"a":1}` }),
+    await zkl(['--endpoints', site.endpoint, 'txn'], { stdin: `set ${path} {"a":1}` }),
+    await site.run(['txn', `set ${path} ["a"]`]),
+  ])
+    expect(stderr).toContain('Put JSON in single quotes');
+  expect(await site.dump(path)).toEqual({ '.': 'kept' });
+});
+
+test('a value that is too large is refused before its syntax is checked', async () => {
+  const directory = await site.files({ 'a.yaml': `[${' '.repeat(2 << 20)}` });
+  for (const command of ['create', 'put', 'set']) {
+    const { code, stderr } = await site.run([command, '/large', '--from-file', join(directory, 'a.yaml')]);
+    expect([code, stderr]).toEqual([1, expect.stringMatching(/^VALUE_TOO_LARGE .*limit is 1048576/)]);
+  }
 });

@@ -5,6 +5,7 @@ import type { ProcessCluster } from '@zkl/cli/cluster';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startLocalCluster } from '../support/local-cluster.js';
 import { type Run, zkl } from './run-zkl.js';
+import { typeIntoShell } from './type-into-shell.js';
 
 let parent: string;
 let cluster: ProcessCluster;
@@ -20,6 +21,9 @@ afterAll(async () => {
 const one = (words: readonly string[]): Promise<Run> => zkl([...words, '--folder', cluster.folder]);
 const shell = (lines: readonly string[], words: readonly string[] = []): Promise<Run> =>
   zkl([...words, '--folder', cluster.folder], { stdin: `${lines.join('\n')}\n` });
+
+const typed = (lines: readonly string[], words: readonly string[] = []) =>
+  typeIntoShell([...words, '--folder', cluster.folder], lines);
 
 describe('one-shot commands', () => {
   test('the endpoints come from the option, from the environment, or from the cluster file', async () => {
@@ -55,9 +59,11 @@ describe('one-shot commands', () => {
   });
 
   test('create -p and put create the missing parents, and the error of a plain create says so', async () => {
-    const lines = ['create /p/a/b', 'create -p /p/a/b x', 'cd /p', 'put c/d 1', 'put c/d 2', 'get c/d', 'put c/d'];
+    const lines = ['create -p /p/a/b x', 'cd /p', 'put c/d 1', 'put c/d 2', 'get c/d', 'put c/d'];
+    expect((await one(['create', '/p/a/b'])).stderr).toMatch(
+      /^NO_NODE {2}There is no znode \/p\/a, .* use `create -p`\.\n/,
+    );
     const { stdout, stderr } = await shell(lines);
-    expect(stderr).toMatch(/^NO_NODE {2}There is no znode \/p\/a, .* use `create -p`\.\n/);
     expect(stdout).toMatch(/^created \/p\/a\/b\n.*^created \/p\/c\/d\n.*^set \/p\/c\/d\n.*^"2"\n/ms);
     expect(stderr).toContain("missing required argument 'data'");
   });
@@ -140,9 +146,7 @@ describe('the shell, with lines piped in', () => {
       'delete "/t/a b"',
       'history 3',
     ];
-    const run = await shell(lines, ['--json']);
-    expect([run.code, run.stderr]).toEqual([1, '']);
-    const answers = run.json();
+    const answers = await typed(lines);
     expect(answers.slice(0, 6)).toEqual([
       expect.objectContaining({ ok: true, command: 'create', path: '/t', version: 0 }),
       expect.objectContaining({ ok: true, command: 'create', path: '/t/a b' }),
@@ -172,11 +176,13 @@ describe('the shell, with lines piped in', () => {
     ]);
   });
 
-  test('the shell continues after an invalid line, and then exits with 1', async () => {
-    const run = await shell(['wriet 1', 'ls / --bar', 'read --json', 'write "open']);
-    expect(run.code).toBe(1);
-    expect(run.stderr.match(/USAGE/g)).toHaveLength(3);
-    expect(run.json()).toEqual([expect.objectContaining({ command: 'read' })]);
+  test('a bare `connect` names the server that answers the next command', async () => {
+    const leader = await cluster.leader();
+    const follower = cluster.members.find(({ id }) => id !== leader.id)!;
+    const lines = ['connect', 'read', `connect ${follower.id}`, 'read', 'connect', 'read'];
+    const run = await zkl(['--json', '--endpoints', follower.address], { stdin: lines.join('\n') });
+    const servers = [leader, leader, follower, follower, leader, leader];
+    expect(run.json().map(({ server }) => server)).toEqual(servers.map(({ id }) => id));
   });
 
   test('a local read on a follower sees the write that the client has just made through it', async () => {
@@ -197,7 +203,7 @@ describe('the shell, with lines piped in', () => {
     const { id } = await cluster.leader();
     const lines = [`connect ${id}`, 'cluster kill-leader', 'read', `connect ${id}`, 'read', 'cluster restart'];
     // If the shell waited for the dead server until this timeout, the test would time out.
-    const answers = (await shell(lines, ['--json', '--timeout', '300000'])).json();
+    const answers = await typed(lines, ['--timeout', '300000']);
     expect(answers.find(({ down }) => down !== undefined)).toMatchObject({
       command: 'connect',
       pinned: null,

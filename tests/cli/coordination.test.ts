@@ -8,6 +8,7 @@ import type { ProcessCluster } from '@zkl/cli/cluster';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startLocalCluster } from '../support/local-cluster.js';
 import { startZkl, type Run, zkl } from './run-zkl.js';
+import { typeIntoShell } from './type-into-shell.js';
 
 let parent: string;
 let cluster: ProcessCluster;
@@ -24,6 +25,7 @@ const at = (): string[] => ['--folder', cluster.folder];
 const one = (words: readonly string[], stdin = ''): Promise<Run> => zkl([...words, ...at()], { stdin });
 const shell = (lines: readonly string[], words: readonly string[] = ['--json']): Promise<Run> =>
   zkl([...words, ...at()], { stdin: `${lines.join('\n')}\n` });
+const typed = (lines: readonly string[]) => typeIntoShell(at(), lines);
 const client = () => createClient({ endpoints: cluster.endpoints });
 
 describe('ephemeral, container and TTL znodes in the CLI', () => {
@@ -93,7 +95,7 @@ describe('ephemeral, container and TTL znodes in the CLI', () => {
 describe('subtrees', () => {
   test('`ls -R`, `count` and `delete -R` work on a whole subtree', async () => {
     const made = ['create /s', 'create /s/a', 'create /s/a/b', 'create /s/a/b/c x', 'create /s/d'];
-    const answers = (await shell([...made, 'ls -R /s', 'count /s', 'delete /s/a', 'delete -R /s', 'count /s'])).json();
+    const answers = await typed([...made, 'ls -R /s', 'count /s', 'delete /s/a', 'delete -R /s', 'count /s']);
     expect(answers.slice(5, 10).map(({ path, descendants }) => descendants ?? path)).toEqual([
       ...['/s/a', '/s/a/b', '/s/a/b/c', '/s/d'],
       4,
@@ -116,7 +118,7 @@ describe('subtrees', () => {
       'create /q/1 abc',
       'create /q/2',
     ];
-    const answers = (await shell([...lines, 'quota /q', 'quota remove /q', 'create /q/2', 'quota set /q'])).json();
+    const answers = await typed([...lines, 'quota /q', 'quota remove /q', 'create /q/2', 'quota set /q']);
     expect(answers[1]).toMatchObject({ quota: null });
     expect(answers[4]).toMatchObject({ ok: false, error: { code: 'QUOTA_EXCEEDED', outcome: 'rejected' } });
     expect(answers[5]).toMatchObject({ quota: { countHard: 2, bytesSoft: 100 }, count: 2, bytes: 3 });
@@ -173,8 +175,7 @@ describe('watches', () => {
       'set /w/a 2',
       'delete /w/a',
     ];
-    const run = await shell([...lines, 'stop 1', 'set /w unseen', 'stop 1', 'stop']);
-    const answers = run.json();
+    const answers = await typed([...lines, 'stop 1', 'set /w unseen', 'stop 1', 'stop']);
     const events = answers.filter(({ command }) => command === 'watch');
     expect(events.map(({ event, path, value }) => [event, path, value])).toEqual([
       ['created', '/w/a', '1'],

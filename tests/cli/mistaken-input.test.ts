@@ -8,6 +8,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import { startCluster } from '../support/cluster.js';
 import { startZkl, zkl } from './run-zkl.js';
+import { typeIntoShell } from './type-into-shell.js';
 
 const cleanup = new Cleanup();
 let [cwd, endpoints] = ['', ''];
@@ -31,7 +32,7 @@ test('no flag takes a zxid after the last write for a moment', async () => {
     'export /flag --at 9:9',
     'undo /flag --at 9:9',
   ];
-  const { stdout } = await zkl(['--json', '--endpoints', endpoints], { stdin: `${lines.join('\n')}\njobs\n` });
+  const stdout = JSON.stringify(await typeIntoShell(['--endpoints', endpoints], [...lines, 'jobs']));
   expect(stdout.match(/is after the last write/g)).toHaveLength(lines.length);
   expect(stdout).not.toContain('watch /flag');
 });
@@ -46,23 +47,37 @@ describe.skipIf(process.platform !== 'linux')('standard input', () => {
   }
 
   test.for([
-    ['$Z create /file < lines', 'so the data is null'],
-    ['cat lines | $Z create -s /pipe- --json', 'so the data is null'],
-    ['cat lines | { $Z create /shared; :; }', 'so the data is null'],
-    ['cat lines | $Z put /flag x', 'not read by this `put`. To read it, pass --from-file -'],
-    ['$Z watch /flag --count 1 --from 0:0 -- cat < lines', 'not read by this `watch`'],
-  ])('is reported as unread in `%s`', { tags: 'slow' }, async ([script, note]) => {
-    const { stdout, stderr } = await sh(script!);
-    expect(stderr).toContain(note);
-    expect(stdout).not.toContain('note');
+    '$Z create /refused < lines',
+    'cat lines | $Z create /refused --json',
+    'while echo; do sleep 1; done | $Z create /refused',
+    // The writer is silent until zkl has exited.
+    'mkfifo silent; $Z create /refused 0<> silent',
+  ])('makes `create` without data fail in `%s`', async (script) => {
+    const stdout = expect.stringMatching(/standard input is redirected[^]*exit 2\n$/) as string;
+    expect(await sh(`${script} 2>&1; echo exit $?`)).toMatchObject({ stdout });
+    expect(await client.exists('/refused')).toBeUndefined();
+  });
+
+  test('that a loop shares is not left with a part of a line', async () => {
+    expect((await sh('cat lines | while read name; do $Z create /refused; echo $name; done')).stdout).toBe('a\n');
   });
 
   test.for([
-    'while read name; do $Z create /loop-$name >/dev/null; echo $name; done < lines',
+    ['the empty pipe of cron', ': | $Z create'],
+    ['/dev/null', 'cat lines | </dev/null $Z create'],
+    ['an empty file', ': > empty; <empty $Z create'],
+    ["a script for zkl's shell", 'script() { echo create $1 | $Z; }; script'],
+  ])('may be %s for `create` without data', async ([name, script]) => {
+    const path = `/${name!.replace(/\W/g, '')}`;
+    expect((await sh(`${script} ${path}`)).stderr).toBe('');
+    expect((await client.get(path)).data).toBeNull();
+  });
+
+  test.for([
+    'while read name; do $Z create /loop-$name x >/dev/null; echo $name; done < lines',
     'cat lines | while read name; do $Z get /flag >/dev/null; echo $name; done',
-    'cat lines | while read name; do $Z create /json-$name --json >/dev/null; echo $name; done',
-    // The parent of zkl is wc, which does not have the loop's input.
-    `cat lines | Z="$Z" bash -c 'while read name; do wc < <($Z get /flag) >/dev/null; echo $name; done'`,
+    'cat lines | while read name; do $Z create /null-$name </dev/null >/dev/null; echo $name; done',
+    '{ $Z get /flag >/dev/null; cat; } < lines',
     'cat lines | $Z lock /lock --quiet -- cat',
     'ln -s /dev/stdin link; cat lines | $Z put /link --from-file link >/dev/null; $Z get /link --raw',
   ])('stays whole, without a note, in `%s`', { tags: 'slow' }, async (script) => {
@@ -74,19 +89,10 @@ describe.skipIf(process.platform !== 'linux')('standard input', () => {
     expect((await sh(script)).stderr).toMatch(/^zkl-server: CONFIGURATION: port = "x"/);
   });
 
-  test.for([
-    ['is reported below a distant ancestor', `sh -c "cat lines | $Z get /flag; :"; :`, /is not read/],
-    ['may be shared with a near ancestor', 'cat lines | $Z get /flag; :', /^$/],
-  ] as const)('%s that cannot be examined', async ([, script, stderr]) => {
-    const ancestor = `for (let n = 0; n < 1100; n++) fs.openSync("lines");
-      child_process.execSync(process.argv[1], { stdio: "inherit" });`;
-    expect((await sh(`export Z; "${process.execPath}" -e '${ancestor}' '${script}'`)).stderr).toMatch(stderr);
-  });
-
-  test('from child_process gets a note only if it has data', async () => {
+  test('from child_process is refused only if it has data', async () => {
     const { command, args, options } = program();
     for (const words of ['get /flag', 'create /empty'])
       expect((await promisify(execFile)(command, [...args, ...words.split(' ')], options)).stderr).toBe('');
-    expect((await zkl(['--endpoints', endpoints, 'get', '/flag'], { stdin: 'a' })).stderr).toContain('is not read');
+    expect((await zkl(['--endpoints', endpoints, 'create', '/refused'], { stdin: 'a' })).code).toBe(2);
   });
 });

@@ -104,7 +104,7 @@ describe.skipIf(process.platform === 'win32')('a pasted hint', () => {
     await writeFile(join(cwd, 'zkl.ps1'), '& node node_modules/zkl.js $args');
     const [shell, variable] =
       program === 'pwsh' ? [program, `$env:ZKL_ENDPOINTS='${endpoints}';`] : ['sh', `ZKL_ENDPOINTS=${endpoints}`];
-    expect(await run(shell, `${variable} ${dropped} node --version`)).toContain('no -- comes before it');
+    expect(await run(shell, `${variable} ${dropped} node --version; exit 0`)).toContain('no -- comes before it');
     expect(await run(shell, `${variable} ${kept} node -p 6+36`)).toMatch(/^42$/m);
   });
 

@@ -60,13 +60,31 @@ test.each([
   expect(await instance.line(({ ok }) => ok === false)).toMatchObject({ event: 'job_failed' });
 });
 
-test('a cancelled program is killed, and its instance stays', async () => {
-  await using instance = await start('harm', 'trap "" TERM; echo "pid $$ works"; sleep 600', []);
+test('a cancelled program cleans up, and its instance stays', async () => {
+  await using instance = await start(
+    'harm',
+    'trap "sleep 0.2; echo cleaned; exit" TERM; echo works; sleep 600 & wait',
+    [],
+  );
   await jobs.runNow('harm');
   await untilPrinted(instance, 'works');
   expect(await jobs.cancel('harm')).toMatchObject({ isCancelled: true, error: 'The run was cancelled' });
-  expect(() => process.kill(Number(/pid (\d+)/.exec(instance.stderr())![1]), 0)).toThrow('ESRCH');
-  expect((await jobs.get('harm')).instances).toHaveLength(1);
+  await untilPrinted(instance, 'cleaned');
+  expect(await jobs.get('harm')).toMatchObject({ instances: [expect.anything()], problems: [] });
+});
+
+test('a cancelled program that loses its lock is killed before its cleanup has ended', async () => {
+  const script = 'trap "echo cleaning; sleep 8; echo cleaned" TERM; echo works; sleep 600 & wait';
+  await using instance = await start('cleanup', script, []);
+  await jobs.runNow('cleanup');
+  await untilPrinted(instance, 'works');
+  const cancelled = jobs.cancel('cleanup');
+  await untilPrinted(instance, 'cleaning');
+  const { children } = await client.listChildren('/schedules/cleanup/runners');
+  await client.delete(children[0]!.path);
+  await cancelled;
+  await instance.stop();
+  expect(instance.stderr()).not.toContain('cleaned');
 });
 
 test.each([0, 9])('after SIGTERM, exit code %i is no success and uses up no attempt', async (code) => {

@@ -57,6 +57,54 @@ test('`watch` announces that it is established only on a terminal', async () => 
   expect(piped).toEqual({ code: 0, stdout: terminal.stdout, stderr: '' });
 });
 
+test('a waiting `lock` names the holder only on a terminal', async () => {
+  await using session = await client.session();
+  const held = await new Lock(session, '/awaited').acquire();
+  const words = ['lock', '/awaited', '--', process.execPath, '-e', ''];
+  const [piped, terminal] = [start(words), start(words, true)];
+  await until(() => terminal.printed.stderr.includes('waiting'));
+  expect(terminal.printed.stderr).toMatch(
+    new RegExp(`^waiting for /awaited, held by [^]*0x${session.id.toString(16)}`),
+  );
+  await held.release();
+  expect((await piped.ended).stderr).not.toContain('waiting');
+  await terminal.ended;
+});
+
+describe('a script', () => {
+  test.each(['cd /typo', 'cp /typo /archive', 'wriet 1', 'put /a {"a":1}', 'lock /l node --version'])(
+    'stops at the failure of `%s`',
+    async (line) => {
+      await client.put('/original', 'kept');
+      const run = await script('# a comment', line, 'rm /original');
+      expect(run).toEqual({ code: 1, stdout: '', stderr: expect.stringMatching(/stopped at line 2\n$/) as string });
+      expect(await client.exists('/original')).toBeDefined();
+    },
+  );
+
+  test("does not give a program's option to zkl", async () => {
+    expect((await script('lock /l node -v --shared')).stderr).toContain('no -- comes before it');
+  });
+
+  test('stops when its lock is lost', async () => {
+    const { stdin, printed, ended } = start([]);
+    stdin.write('lock /lost\n');
+    await until(() => printed.stderr.includes('holds the lock'));
+    await client.deleteRecursive('/lost');
+    await until(() => printed.stderr.includes('HOLD_LOST'));
+    stdin.end('put /unguarded 1\n');
+    expect((await ended).code).toBe(1);
+    expect(await client.exists('/unguarded')).toBeUndefined();
+  });
+
+  test('continues after a guess that misses', async () => {
+    expect(await script('guess wrong', 'pwd')).toMatchObject({
+      code: 0,
+      stdout: expect.stringMatching(/^miss.*\/\n$/s) as string,
+    });
+  });
+});
+
 describe('cd', () => {
   test('`cd` makes the paths of commands and transactions relative, but not their data', async () => {
     await create('/cd', '/cd/a', '/cd/q');
@@ -71,13 +119,6 @@ describe('cd', () => {
     expect(moves.stdout).toBe('x\n/cd\n/cd/a\n/\n');
     expect((await script('cd /cd/a', 'history x')).stdout).toContain('"../data"');
     expect((await one('get', 'cd')).code).toBe(2);
-  });
-
-  test('a failed `cd` in a script disables relative paths', async () => {
-    await create('/kept', '/kept/a');
-    const run = await script('cd /typo', 'rm -r kept', 'ls', 'ls /kept', 'cd /kept', 'ls');
-    expect([run.code, run.stdout]).toEqual([1, 'a\na\n']);
-    expect(run.stderr).toMatch(/^NO_NODE .*the last cd failed/s);
   });
 
   test('`cd` changes the prompt, but not the path of a background job', async () => {
@@ -172,7 +213,7 @@ describe('completion in the shell', () => {
 });
 
 test('`write` and `guess` join their words, but take no path', async () => {
-  const { stdout, stderr } = await script('write a  b', 'write /c d', 'guess "a b"', 'guess a b');
+  const { stdout, stderr } = await script('write a  b', 'guess "a b"', 'guess a b', 'write /c d');
   expect(stdout.match(/^hit/gm)).toHaveLength(2);
   expect(stderr).toContain('the register has no path');
 });
@@ -234,11 +275,11 @@ describe('a quoted value of several lines', () => {
     expect(await client.exists('/stray')).toBeUndefined();
   });
 
-  test('is skipped whole if a line is not UTF-8', async () => {
+  test('stops a script if a line is not UTF-8', async () => {
     const stdin = Buffer.from("put /legacy 'grün\nrm /victim\n'\nget /victim\n", 'latin1');
     const { stdout, stderr } = await zkl(['--endpoints', cluster.endpoints.join()], { stdin });
-    expect(stderr).toContain('line 1 is neither UTF-8');
-    expect(stdout).toContain('kept');
+    expect([stdout, stderr]).toEqual(['', expect.stringContaining('line 1 is neither UTF-8')]);
+    expect((await client.get('/victim')).text()).toBe('kept');
     expect(await client.exists('/legacy')).toBeUndefined();
   });
 

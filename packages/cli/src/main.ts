@@ -16,8 +16,7 @@ import { toSettings } from './framework/settings.js';
 import { answerRequest } from './completion/answer-request.js';
 import { COMPLETE_COMMAND } from './completion/scripts.js';
 import { checkArguments } from './input/check-arguments.js';
-import { droppedDashesNote } from './framework/dropped-dashes.js';
-import { notingUnreadInput } from './framework/note-unread-input.js';
+import { requireDashes } from './framework/dropped-dashes.js';
 import { EXIT_INTERRUPTED, EXIT_OK, EXIT_UNKNOWN } from './output/explain-error.js';
 import { Output } from './output/output.js';
 import { wantsColors } from './output/style.js';
@@ -25,7 +24,6 @@ import { historyPath } from './shell/history-file.js';
 import { runCommand } from './shell/run-invocation.js';
 import { showError } from './output/show-error.js';
 import { runShell } from './shell/shell.js';
-import { showNotes } from './transfer/report.js';
 
 /** The parts of `process` that the command line uses. */
 export interface Environment {
@@ -47,12 +45,9 @@ export async function main(words: readonly string[], environment: Environment): 
   const colors = wantsColors({ isTTY: stdout.isTTY, environment: variables });
   // Look for --json before parsing, so that usage errors are also printed as JSON.
   let output = new Output({ json: words.includes('--json'), colors, streams: { out: stdout, error: stderr } });
-  // Unlike other notes, these are also printed with --json, because input is lost.
-  const say = (note: string): void => showNotes(output.withJson(false, colors), [note]);
   try {
     await checkArguments(words);
-    const dashesNote = droppedDashesNote(commandTable, words, variables);
-    if (dashesNote !== undefined) say(dashesNote);
+    requireDashes(commandTable, words, variables);
     const parsed = parseInvocation(commandTable, words, { where: 'oneShot', version: manifest.version, colors });
     if ('printed' in parsed) {
       output.raw(parsed.printed);
@@ -68,8 +63,7 @@ export async function main(words: readonly string[], environment: Environment): 
     const { spec, args, options, globals } = parsed;
     if (spec) {
       const context = { connection, output, signal, interruptions, timeoutMs: globals.timeout };
-      const run = (): Promise<number> => runCommand(spec, context, args, options);
-      return await notingUnreadInput({ ...parsed, spec }, connection.settings.access, say, run);
+      return await runCommand(spec, context, args, options);
     }
     // A closed standard output ends the process with this code, in the middle of a script.
     process.exitCode = EXIT_UNKNOWN;

@@ -46,3 +46,4 @@ export { partsOf } from './transport/errors/parts-of.js';
 export { checkArguments, checkSetupArguments, setupProblem } from './base/options/call-arguments.js';
 export { shellWord } from './inspect/shell-word.js';
 export { majorityOf, witnessOfLeader } from './inspect/problems/quorum.js';
+export { VALUE_BYTES_LIMIT_MAX } from '@zkl/wire';

@@ -31,8 +31,6 @@ it.each(['{"password": hunter2}', 'hunter2', `{"a": "${'x'.repeat(50)}", "b": hu
 );
 
 it.each([
-  ['JSON', '{\n"a": NaN\n}', '; line 2 contains NaN'],
-  ['JSON', '{\n"a": -Infinity\n}', '; line 2 contains Infinity'],
   ['JSON', '{}\n\u00a0', '; line 2 contains a no-break space'],
   ['YAML', 'a: 1\nb:\u00a02\n', '; line 2 contains a no-break space'],
 ] as const)('names the cause in the %s %j', (language, text, hint) =>

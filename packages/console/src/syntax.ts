@@ -1,6 +1,6 @@
 /** The syntax check that the console and `zkl` apply to a value before they store it. */
 import { type Document, isAlias, visit } from 'yaml';
-import { mistakeHint, yamlReason } from './syntax-hints.js';
+import { noBreakSpaceHint, yamlReason } from './syntax-hints.js';
 import { parseYaml } from './yaml-steps.js';
 
 export { parseYaml, yamlSteps, type YamlSyntax } from './yaml-steps.js';
@@ -36,7 +36,7 @@ function findJsonProblem(text: string): SyntaxProblem | undefined {
     const offset = jsonErrorOffset(text);
     const line = text.slice(0, offset).split('\n').length;
     const [rest = ''] = text.slice(offset).split('\n', 1);
-    return { reason: (reason || 'Unexpected token') + mistakeHint('JSON', rest, line), line };
+    return { reason: (reason || 'Unexpected token') + noBreakSpaceHint(rest, line), line };
   }
 }
 
@@ -70,7 +70,7 @@ function findYamlProblem(text: string): SyntaxProblem | undefined {
   const [error] = documents.flatMap(({ errors }) => errors);
   if (error)
     return {
-      reason: yamlReason(error.message) + mistakeHint('YAML', text),
+      reason: yamlReason(error.message) + noBreakSpaceHint(text),
       line: lines.linePos(error.pos[0]).line,
     };
   const offset = documents.map(unresolvedAliasOffset).find((each) => each !== undefined);

@@ -3,13 +3,4 @@ export { nudgeThreadPool } from '@zkl/log-store/internal';
 export { DEVELOPMENT_VARIABLE } from './base/launcher-variables.js';
 export { enableCompileCache } from './base/compile-cache.js';
 export { SERVER_NODE_FLAGS } from './base/node-flags.js';
-export {
-  dropsDashes,
-  hasLeftDirectory,
-  isOutsideProject,
-  mayBePowerShell,
-  pasteable,
-  pasteableForScripts,
-  RUNNERS,
-} from './base/pasteable.js';
-export { unreadInput } from './base/unread-input.js';
+export { dropsDashes, isOutsideProject, mayBePowerShell, pasteable, pasteableForScripts } from './base/pasteable.js';

@@ -78,7 +78,6 @@ it.each<Partial<RestoreServerOptions>>([
   { afterToken: '2147483648000007' },
   { afterToken: ' 2147483648000007n\n' },
   { afterToken: '0x7A12000000007', afterEpoch: 1 },
-  { afterToken: '0007a12000000007' },
   { afterToken: '0x100000001', afterEpoch: 500_000 },
 ])('starts in the range above epoch 500,000 with %o', async (more) => {
   const { epoch, warnings } = await restore(more);
@@ -152,10 +151,9 @@ it.each<[object, string]>([
   [{ afterEpoch: -1 }, '--after-epoch'],
   [{ afterEpoch: 0.5 }, '--after-epoch'],
   [{ afterEpoch: 2_000_000_001 }, '--after-epoch'],
-  ...['', '-1', '2.8e14', '1000400000abc', '0x', 2 ** 48, null].map((afterToken): [object, string] => [
-    { afterToken },
-    'with all its digits',
-  ]),
+  ...['', '-1', '2.8e14', '1000400000abc', '0007a12000000007', '0x', 2 ** 48, null].map(
+    (afterToken): [object, string] => [{ afterToken }, 'with all its digits'],
+  ),
   [{ afterToken: '65540' }, 'for an epoch, use --after-epoch'],
   [{ afterToken: '0x7735940100000000' }, 'too large'],
   [{ afterToken: '9'.repeat(30) }, 'too large'],

@@ -16,4 +16,4 @@ export { KIND_KEEPS_QUOTAS, KIND_PUT_WITH_TTL } from './command-layout.js';
 export { SERVER_REMOVED } from './error-codes.js';
 export { misplacedArgument } from './misplaced-argument.js';
 export { mayHoldSecret } from './may-hold-secret.js';
-export { pathMistake, tokenMistake } from './credential-mistakes.js';
+export { pathMistake } from './path-mistake.js';

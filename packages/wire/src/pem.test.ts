@@ -32,6 +32,8 @@ it.each([
   ['of type CERTIFICATE REQUEST', block('AAAA', 'CERTIFICATE REQUEST')],
   ['truncated', first.slice(0, 32)],
   ['no PEM-encoded certificate', ''],
+  ['a line of its own', JSON.stringify(first)],
+  ['a line of its own', btoa(first)],
 ])('names the cause: %s (%#)', (cause, content) => {
   expect(() => read(content)).toThrow(cause);
 });

@@ -4,10 +4,10 @@
  * only be given the blocks from `pemBlocks`. Callers pass in what is needed from `node:crypto`,
  * because this package also runs in browsers. No message quotes the content of a block.
  */
-import { pemMistake } from './credential-mistakes.js';
 import { readUtf8 } from './utf8.js';
 
 const DER_SEQUENCE = 0x30;
+const LAYOUT = '-----BEGIN must have a line of its own, without quotes, \\n or base64 around the text';
 
 /**
  * Decodes a PEM file. PEM is ASCII, so dropping all other bytes handles UTF-16, and byte order
@@ -55,12 +55,11 @@ export function pemBlocks(text: string, kind: 'certificate' | 'private key', fil
   }
   const blocks = all.filter(({ label }) => label.endsWith(kind.toUpperCase()));
   if (blocks.some(({ isComplete }) => isComplete)) return blocks.map(({ pem }) => pem);
-  const mistake = pemMistake(text);
-  if (mistake !== undefined) throw new Error(`${file} contains no PEM-encoded ${kind}, because ${mistake}`);
   if (blocks.length > 0) throw new Error(`${kind} 1 of ${file} is corrupt or truncated`);
   const found = all[0]?.label ?? '';
   const question = /(?:CERTIFICATE|PRIVATE KEY)$/.test(found) ? ': are the files swapped?' : '';
-  throw new Error(`${file} contains no PEM-encoded ${kind}${found && `, but a block of type ${found}${question}`}`);
+  const cause = found ? `, but a block of type ${found}${question}` : `: ${LAYOUT}`;
+  throw new Error(`${file} contains no PEM-encoded ${kind}${cause}`);
 }
 
 /**
@@ -104,22 +103,15 @@ export function readPrivateKey<Key>(
   }
 }
 
-/**
- * @param certText - The text of `certFile`. A quote before it hides only its first certificate.
- * @throws Error unless the key belongs to the first certificate, as TLS requires.
- */
+/** @throws Error unless the key belongs to the first certificate, as TLS requires. */
 export function checkKeyPair<Key>(
   certificates: readonly { checkPrivateKey(key: Key): boolean }[],
   key: Key,
   certFile: string,
   keyFile: string,
-  certText = '',
 ): void {
   const at = certificates.findIndex((certificate) => certificate.checkPrivateKey(key));
-  if (at < 0) {
-    const mistake = pemMistake(certText);
-    throw new Error(`the key in ${keyFile} does not match ${certFile}${mistake ? `, because ${mistake}` : ''}`);
-  }
+  if (at < 0) throw new Error(`the key in ${keyFile} does not match ${certFile}`);
   if (at > 0)
     throw new Error(
       `${certFile} is in the wrong order: certificate ${at + 1} matches the key, and must come first, followed by its CAs`,

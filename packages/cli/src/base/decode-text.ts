@@ -4,19 +4,19 @@ import { TextDecoder } from 'node:util';
 export type Encoding = 'utf-8' | 'utf-16le' | 'utf-16be';
 
 /** The encoding of a text, and the length of its byte-order mark. */
-export interface Beginning {
+interface Beginning {
   readonly encoding: Encoding;
   readonly markBytes: number;
 }
 
 /** The number of bytes needed to detect the encoding. */
-export const BEGINNING_BYTES = 3;
+const BEGINNING_BYTES = 3;
 
 /**
  * Detects the encoding from the first bytes. Without a byte-order mark, a zero byte in the first
  * character indicates UTF-16, because our inputs start with ASCII and contain no NUL.
  */
-export function beginningOf(bytes: Uint8Array): Beginning {
+function beginningOf(bytes: Uint8Array): Beginning {
   const [a, b, c] = bytes;
   if (a === 0xef && b === 0xbb && c === 0xbf) return { encoding: 'utf-8', markBytes: 3 };
   if (a === 0xff && b === 0xfe) return { encoding: 'utf-16le', markBytes: 2 };
@@ -24,6 +24,26 @@ export function beginningOf(bytes: Uint8Array): Beginning {
   if (a !== undefined && a !== 0 && b === 0) return { encoding: 'utf-16le', markBytes: 0 };
   if (a === 0 && b !== undefined && b !== 0) return { encoding: 'utf-16be', markBytes: 0 };
   return { encoding: 'utf-8', markBytes: 0 };
+}
+
+/** The chunks of a file or pipe without the byte-order mark, each with the encoding of all. */
+export async function* withEncoding(
+  input: AsyncIterable<Uint8Array | string>,
+): AsyncGenerator<[Uint8Array, Encoding], void> {
+  let head: Uint8Array = new Uint8Array(0);
+  let beginning: Beginning | undefined;
+  for await (const each of input) {
+    const chunk = typeof each === 'string' ? Buffer.from(each) : each;
+    if (beginning !== undefined) yield [chunk, beginning.encoding];
+    else {
+      head = Buffer.concat([head, chunk]);
+      // Do not wait for a third byte if the user has typed one letter and Enter.
+      if (head.length < BEGINNING_BYTES && head[1] !== 0x0a) continue;
+      beginning = beginningOf(head);
+      yield [head.subarray(beginning.markBytes), beginning.encoding];
+    }
+  }
+  if (beginning === undefined) yield [head.subarray(beginningOf(head).markBytes), beginningOf(head).encoding];
 }
 
 /** A decoder that keeps byte-order marks. If `fatal`, it throws a TypeError for invalid bytes. */

@@ -3,9 +3,9 @@
  * their latencies in constant memory.
  */
 
+import { createHistogram } from 'node:perf_hooks';
 import { setTimeout as delay } from 'node:timers/promises';
 import { isZklError, type Client } from '@zkl/client-sdk';
-import { Durations } from './durations.js';
 
 /** Which requests a load sends. */
 export type LoadKind = 'writes' | 'reads' | 'mixed';
@@ -31,7 +31,8 @@ export interface LoadOptions {
 
 /** Latencies and errors of the reads, or of the writes, that completed after the warm-up. */
 export class Operations {
-  readonly durations = new Durations();
+  /** In microseconds. */
+  readonly durations = createHistogram();
   /** Calls that failed, by the error's code. */
   readonly errors = new Map<string, number>();
 
@@ -73,7 +74,7 @@ export async function runLoad(options: LoadOptions): Promise<LoadResult> {
       const endedMs = performance.now();
       const operations = isRead ? result.reads : result.writes;
       if (endedMs >= fromMs) {
-        if (code === undefined) operations.durations.add(endedMs - begunMs);
+        if (code === undefined) operations.durations.record(Math.ceil((endedMs - begunMs) * 1_000) || 1);
         else operations.onError(code);
       }
       if (code !== undefined) await delay(PAUSE_AFTER_ERROR_MS);

@@ -1,6 +1,6 @@
-import { open, readFile, rm, stat } from 'node:fs/promises';
+import { readFile, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
-import { renameFile } from '../base/rename-file.js';
+import { replaceFile } from '../base/replace-file.js';
 import { decodeText } from '../base/decode-text.js';
 import { ClusterError } from './errors.js';
 import { checkCluster, type checkMember } from './cluster-schema.js';
@@ -60,21 +60,7 @@ export async function readClusterFile(folder: string): Promise<ClusterFile | und
 
 /** Replaces the file atomically: readers see the old or the new content, even after a crash. */
 export async function writeClusterFile(folder: string, cluster: ClusterFile): Promise<void> {
-  const path = join(folder, CLUSTER_FILE);
-  const temporary = `${path}.${process.pid}.tmp`;
-  try {
-    const file = await open(temporary, 'w');
-    try {
-      await file.writeFile(`${JSON.stringify(checkCluster(cluster, ''), undefined, 2)}\n`);
-      await file.sync();
-    } finally {
-      await file.close();
-    }
-    await renameFile(temporary, path);
-  } catch (error) {
-    await rm(temporary, { force: true });
-    throw error;
-  }
+  await replaceFile(join(folder, CLUSTER_FILE), `${JSON.stringify(checkCluster(cluster, ''), undefined, 2)}\n`);
 }
 
 /**

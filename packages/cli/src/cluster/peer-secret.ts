@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { rm, writeFile } from 'node:fs/promises';
+import { rm } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { renameFile } from '../base/rename-file.js';
+import { replaceFile } from '../base/replace-file.js';
 import type { ClusterFile } from './cluster-file.js';
 import { readConfigText } from './config-file.js';
 
@@ -29,8 +29,7 @@ export async function ensurePeerSecret(folder: string, cluster: ClusterFile, isR
   const file = secretFileOf(folder, cluster);
   if (await isSecretConfigured(cluster)) return rm(file, { force: true });
   if (existsSync(file) && !isRenewed) return;
-  await writeFile(`${file}.tmp`, `${randomBytes(32).toString('hex')}\n`, { mode: 0o600, flush: true });
-  await renameFile(`${file}.tmp`, file);
+  await replaceFile(file, `${randomBytes(32).toString('hex')}\n`, { mode: 0o600 });
 }
 
 /**

@@ -1,4 +1,5 @@
 import { resolve } from 'node:path';
+import { shellWord } from '@zkl/client-sdk/internal';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { Connection, type Context } from './context.js';
 import { toSettings } from './settings.js';
@@ -7,8 +8,9 @@ import { commandLine, spellCommand, spellForScripts, spellHint, withoutSpelling 
 const settings = toSettings({ endpoints: 'zkl://a:1/shop?stream=false' }, { ZKL_CA_FILE: 'ca.pem' });
 const context = { connection: new Connection(settings) } as Context;
 
-/** A file that exists, and whose name needs no quotes. */
+/** A file that exists. */
 const FILE = 'package.json';
+const absolute = (path: string): string => shellWord(resolve(path));
 const contextOf = (...given: Parameters<typeof toSettings>): Context =>
   ({ connection: new Connection(toSettings(...given)) }) as Context;
 
@@ -32,7 +34,7 @@ it.each(['`zkl help cert server`', '`zkl-server restore --help`'])('adds no flag
 
 it.each([
   [{ ZKL_ENDPOINTS: 'a:1,b:2', ZKL_TOKEN: 'secret' }, ' --endpoints a:1,b:2'],
-  [{ ZKL_CA_FILE: FILE, ZKL_TOKEN_FILE: FILE }, ` --ca-file ${FILE} --token-file ${FILE}`],
+  [{ ZKL_CA_FILE: FILE, ZKL_TOKEN_FILE: FILE }, ` --ca-file ${absolute(FILE)} --token-file ${absolute(FILE)}`],
   [{ ZKL_ENDPOINTS: `a:1?caFile=${FILE}`, ZKL_CA_FILE: 'overridden' }, ` --endpoints 'a:1?caFile=${FILE}'`],
   [{ ZKL_TOKEN_FILE: 'secret' }, ''],
   [{ ZKL_ENDPOINTS: 'a:1?tokenFile=secret' }, ''],
@@ -46,14 +48,9 @@ it('gives each command of a hint the flags that apply to it, once', () => {
   const own = contextOf({ folder: 'data' }, { ZKL_ENDPOINTS: 'a:1' });
   const hint = spellHint(own, 'See `zkl help` or `zkl level --now`. Stop it first: zkl cluster kill 1');
   expect(hint).toBe(
-    'See `zkl help` or `zkl level --now --data-dir data --endpoints a:1`. Stop it first: zkl cluster kill 1 --data-dir data',
+    `See \`zkl help\` or \`zkl level --now --data-dir ${absolute('data')} --endpoints a:1\`. Stop it first: zkl cluster kill 1 --data-dir ${absolute('data')}`,
   );
   expect(spellHint(own, hint)).toBe(hint);
-});
-
-it("makes a file absolute if a script has left the shell's directory", () => {
-  vi.stubEnv('INIT_CWD', resolve('below'));
-  expect(spellCommand(contextOf({ folder: 'data' }, {}), '`zkl du /`')).toMatch(/ --data-dir .+data'?`$/);
 });
 
 it.each([
@@ -70,7 +67,7 @@ it.each([
 });
 
 it.each([
-  ['pnpm exec zkl ls / --endpoints a:1', 'ls /'],
+  ['npx --no-install zkl ls / --endpoints a:1', 'ls /'],
   ['./node_modules/.bin/zkl ls /', 'ls /'],
   ['zkl ls / --endpoints b:2', 'ls / --endpoints b:2'],
   ['get /zkl', 'get /zkl'],

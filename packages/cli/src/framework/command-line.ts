@@ -1,14 +1,7 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { shellWord } from '@zkl/client-sdk/internal';
-import {
-  hasLeftDirectory,
-  isOutsideProject,
-  mayBePowerShell,
-  pasteable,
-  pasteableForScripts,
-  RUNNERS,
-} from '@zkl/server/internal/launch';
+import { isOutsideProject, mayBePowerShell, pasteable, pasteableForScripts } from '@zkl/server/internal/launch';
 import { CLUSTER_FOLDER } from '../cluster/cluster-file.js';
 import { ACCESS_FILES } from './access.js';
 import type { Context, Flag, Settings } from './context.js';
@@ -54,10 +47,8 @@ export function commandLine(context: Context, words: readonly string[]): string 
 
 /** Drops what `spellCommand` has added, so that the command also works in zkl's shell. */
 export function withoutSpelling(words: readonly string[], settings: Settings): readonly string[] {
-  const at = words.findIndex((word) => /(?:^|[\\/])zkl(?:\.js)?$/.test(word));
-  const before = words.slice(0, at).join(' ');
-  const runners = words[at] === 'zkl' ? ['', 'npx', ...RUNNERS.values()] : ['', '&', 'node'];
-  if (at < 0 || !runners.includes(before)) return words;
+  const at = words.findIndex((word) => /(?:^|\/)zkl$/.test(word));
+  if (at < 0 || !['', '&', 'npx', 'npx --no-install'].includes(words.slice(0, at).join(' '))) return words;
   const flags = flagsOf(settings);
   let end = words.length;
   // The flags of another cluster stay, and the shell refuses them.
@@ -83,7 +74,8 @@ function flagsOf({ clusterFlags = [], variableFlags = [], endpoints = [], folder
   // From the user's directory, zkl would find another local cluster, or none.
   const isHidden = endpoints.length === 0 && folder === undefined && isOutsideProject() && existsSync(CLUSTER_FOLDER);
   const folderFlags: Flag[] = isHidden ? [['--data-dir', CLUSTER_FOLDER]] : [];
+  // A package's script may run in another directory than the user's shell.
   return [...clusterFlags, ...folderFlags, ...(variableFlags.length > 0 && isPrintable() ? variableFlags : [])].map(
-    ([name, value]) => [name, name !== '--endpoints' && hasLeftDirectory() ? resolve(value) : value],
+    ([name, value]) => [name, name === '--endpoints' ? value : resolve(value)],
   );
 }

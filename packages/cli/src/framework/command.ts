@@ -72,11 +72,6 @@ export interface CommandSpec<Options extends readonly OptionSpec[] = readonly Op
   readonly unknownHint?: string;
   /** Treat unknown options as arguments, for a command with its own grammar. Default: false. */
   readonly takesAnyWord?: boolean;
-  /**
-   * `read` if the command or its program reads standard input, other than for a file argument.
-   * `expected` if it does not, but stores no data for that reason. Default: it has no use for it.
-   */
-  input?(this: void, args: readonly string[], options: OptionValues<Options>): 'read' | 'expected' | undefined;
   /** Resolves with the exit code, or with nothing for 0. */
   readonly run: (context: Context, args: readonly string[], options: OptionValues<Options>) => Promise<number | void>;
 }

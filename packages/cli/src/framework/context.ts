@@ -41,8 +41,6 @@ export interface WorkingDirectory {
   current: string;
   /** Where `cd -` goes; undefined before the first `cd`. */
   previous: string | undefined;
-  /** Set while the last `cd` of a script has failed. Relative paths are then rejected. */
-  hasFailed: boolean;
 }
 
 /** The shell's state, for commands that inspect or control the shell. */

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { commandTable } from '../commands/table.js';
-import { droppedDashesNote } from './dropped-dashes.js';
+import { requireDashes } from './dropped-dashes.js';
 
-const noteFor = (line: string, variables: NodeJS.ProcessEnv = { PSModulePath: 'modules' }) =>
-  droppedDashesNote(commandTable, line.split(' '), variables);
+const check = (line: string, variables?: NodeJS.ProcessEnv) => () =>
+  requireDashes(commandTable, line.split(' '), variables);
 
 it.each([
   'lock /l node job.js --json --timeout 30000',
@@ -12,13 +12,14 @@ it.each([
   'elect /l ./job --unknown',
   'watch /a ./reload -h',
   'schedule report --cron @daily ./report --quiet',
-])('says that the program loses options in: %s', (line) => {
-  expect(noteFor(line)).toContain("write it in quotes: '--'");
-  expect(noteFor(line, { npm_config_user_agent: 'yarn/1.22.22 npm/?' })).toContain('Yarn 1 drops');
-  expect(noteFor(line, {})).toBeUndefined();
+])('refuses a line in which the program would lose options: %s', (line) => {
+  const hinting = (text: string) => expect.objectContaining({ hint: expect.stringContaining(text) as string }) as Error;
+  expect(check(line)).toThrow('no -- comes before it');
+  expect(check(line, { PSModulePath: 'modules' })).toThrow(hinting("write it in quotes: '--'"));
+  expect(check(line, { npm_config_user_agent: 'yarn/1.22.22 npm/?' })).toThrow(hinting('Yarn 1 drops'));
 });
 
 it.each(['lock /l -- node job.js --json', 'lock /l --json node job.js -1', 'lock /l --wait 1s', 'put /a lock --json'])(
-  'says nothing about: %s',
-  (line) => expect(noteFor(line)).toBeUndefined(),
+  'accepts: %s',
+  (line) => expect(check(line)).not.toThrow(),
 );

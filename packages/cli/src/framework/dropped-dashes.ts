@@ -1,4 +1,5 @@
 import { dropsDashes } from '@zkl/server/internal/launch';
+import { UsageError } from '../output/explain-error.js';
 import type { CommandSpec } from './command.js';
 import { parseInvocation } from './program.js';
 
@@ -11,17 +12,20 @@ const REMEDIES = {
 const WORDS_BEFORE_MAX = 64;
 
 /**
- * The note for a command line in which zkl takes the options of a user's program, if the reason can
- * be that `--` was removed before zkl started.
+ * @param variables - The environment, which shows whether `--` was dropped before zkl started.
+ * @throws UsageError if zkl would take the options of a user's program as its own.
  */
-export function droppedDashesNote(
+export function requireDashes(
   table: readonly CommandSpec[],
   words: readonly string[],
-  variables: NodeJS.ProcessEnv,
-): string | undefined {
+  variables: NodeJS.ProcessEnv = {},
+): void {
+  if (!takesProgramOptions(table, words)) return;
   const cause = dropsDashes(variables);
-  if (cause === undefined || !takesProgramOptions(table, words)) return undefined;
-  return `zkl reads the options after the program's name as its own, because no -- comes before it. ${REMEDIES[cause]}`;
+  throw new UsageError(
+    'options follow the program, and no -- comes before it',
+    `Write zkl's options, then --, then the program with its options.${cause ? ` ${REMEDIES[cause]}` : ''}`,
+  );
 }
 
 /** The whole line need not be valid: the program's option may be unknown to zkl, or `--version`. */

@@ -25,12 +25,17 @@ interface RunningJob extends Job {
 /** The background jobs of one shell. They are stopped when the shell exits. */
 export class Jobs {
   readonly #output: () => Output;
+  readonly #onFailure: ((code: number) => void) | undefined;
   readonly #running = new Map<number, RunningJob>();
   #lastId = 0;
 
-  /** @param output - Returns the output for a job, which writes above the prompt. */
-  constructor(output: () => Output) {
+  /**
+   * @param output - Returns the output for a job, which writes above the prompt.
+   * @param onFailure - Gets the exit code of each job that fails.
+   */
+  constructor(output: () => Output, onFailure?: (code: number) => void) {
     this.#output = output;
+    this.#onFailure = onFailure;
   }
 
   /** The running jobs, oldest first. */
@@ -70,7 +75,9 @@ export class Jobs {
       await work(output, signal);
     } catch (error) {
       // An error caused by stopping the job is expected, so it is not shown.
-      if (!signal.aborted) showError(output, error, { command: title, isWrite: false });
+      if (signal.aborted) return;
+      const code = showError(output, error, { command: title, isWrite: false });
+      this.#onFailure?.(code);
     }
   }
 }

@@ -37,11 +37,11 @@ export interface TypedZxid {
  */
 export function typedZxid(text: string): TypedZxid {
   const read = readZxidMoment(text, Date.now());
-  if ('zxid' in read) return read;
-  const format = 'Use the format that zkl prints: 0x100000002, or 1:2 for epoch:counter.';
-  if (!read.isTime) throw new UsageError(`"${text}" is not a zxid`, format);
-  const search = "To find the zxid of a time, use `history <path> --since '10m ago'`.";
-  throw new UsageError(`"${text}" is not a zxid, but looks like a time`, `${format} ${search}`);
+  if (read !== undefined) return read;
+  throw new UsageError(
+    `"${text}" is not a zxid`,
+    "Use the format that zkl prints: 0x100000002, or 1:2 for epoch:counter. For a time, see `history <path> --since '10m ago'`.",
+  );
 }
 
 /** Like {@link typedZxid}, for a condition, which fails by itself if the zxid is wrong. */

@@ -88,7 +88,7 @@ describe('a command line', () => {
       'import /a --base',
     ]
       .flatMap((flag) => ['09:30', '1773480600000', '2026-03-14T09:30Z'].map((time) => `${flag} ${time}`))
-      .map((line) => [line, 'looks like a time']),
+      .map((line) => [line, 'is not a zxid']),
     ['read --at-least 4294967296:0', 'is not a zxid'],
     ['cluster start --size 0', '--size must be an integer from 1 to 15, not "0"'],
     ['cluster start --size 2.5', 'not "2.5"'],
@@ -103,30 +103,6 @@ describe('a command line', () => {
     expect(() => parse(line)).toThrow(
       expect.objectContaining({ name: 'UsageError', message: expect.stringContaining(message) as string }),
     );
-  });
-
-  test('names the subcommands when an unknown one is taken for an argument', () => {
-    expect(() => parse('sessions kill 0x1')).toThrow(
-      expect.objectContaining({ hint: 'Did you mean `sessions end [id]`? See `zkl help`.' }),
-    );
-    expect(() => parse('get /a /b')).toThrow(expect.objectContaining({ hint: 'See `zkl help`.' }));
-  });
-
-  test.each([
-    ['import /a a.json', '--from-file'],
-    ['export /a a.json', '--to-file'],
-    ['cp -r /a /b', 'always included'],
-    ['--timeout 5 find / -name a', '--name'],
-    ['ls -la', '--stat'],
-    ['restart 2', '`cluster restart`'],
-    ['cat /a', '`get`'],
-    ['mkdir -p /a', '`create -p`'],
-    ['put /a {a: 1}', 'single quotes'],
-  ])('points to the fix: %s', (line, fix) => {
-    for (const where of ['oneShot', 'shell'] as const)
-      expect(() => parse(line, where)).toThrow(
-        expect.objectContaining({ hint: expect.stringContaining(fix) as string }),
-      );
   });
 
   test('shows help and version', () => {

@@ -70,7 +70,7 @@ export function parseInvocation(
     if (error.exitCode === 0) return { printed };
     const hint = options.where === 'shell' ? 'See `help`.' : 'See `zkl help`.';
     if (error.code === 'commander.help') throw incomplete(table, words);
-    throw toUsageError(table, program.args[0] ?? '', error, hint);
+    throw toUsageError(program.args[0] ?? '', error, hint);
   }
   // In one-shot use, the default action swallows an unknown command. Parse again without that
   // action, so that commander reports the error and suggests a similar command.

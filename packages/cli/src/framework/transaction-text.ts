@@ -1,5 +1,5 @@
 import type { Condition, Relation, TransactionCreateOptions } from '@zkl/client-sdk';
-import { splitWords } from '../input/split-words.js';
+import { refuseUnquotedJson, splitWords } from '../input/split-words.js';
 import { UsageError } from '../output/explain-error.js';
 import type { ValueType } from './command.js';
 import { createMode } from './create-mode.js';
@@ -113,7 +113,7 @@ const grammars: Readonly<Record<string, Grammar>> = {
 export const transactionUsage: readonly string[] = Object.values(grammars).map(({ usage }) => usage);
 
 /** Whether each argument of `txn` is a statement, which is split into words again. */
-export const areStatements = ([first = '']: readonly string[]): boolean => /\s/.test(first);
+const areStatements = ([first = '']: readonly string[]): boolean => /\s/.test(first);
 
 /**
  * Parses the arguments of `txn`. If the first argument contains whitespace, each argument is one
@@ -141,6 +141,7 @@ export function readLines(lines: Iterable<string>, resolve = asTyped): Transacti
         `the line ends with an unmatched ${open}: ${line}`,
         'Close the quote, or escape the character with a backslash.',
       );
+    refuseUnquotedJson(line);
     if (words.length > 0)
       statements.push(
         readWords(

@@ -41,11 +41,6 @@ export function resolvePath({ shell }: Pick<Context, 'shell'>, typed: string, us
       `refusing to delete "${typed}": the path ends in . or ..; nothing was deleted`,
       'Give the name of the znode, or its absolute path.',
     );
-  if (shell?.directory.hasFailed && !typed.startsWith('/'))
-    throw new UsageError(
-      `the relative path "${typed}" is not used, because the last cd failed`,
-      'Correct the cd command, or use an absolute path.',
-    );
   const path = shell ? joinPath(shell.directory.current, typed) : typed;
   const keepsSlash = use.isPrefix === true || (use.isWrite === true && !shell?.isInteractive);
   return keepsSlash ? path : path.replace(/(?<=[^/])\/$/, '');

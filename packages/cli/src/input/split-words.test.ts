@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { continueWord, quotingNotes, splitWords } from './split-words.js';
+import { continueWord, refuseUnquotedJson, splitWords } from './split-words.js';
 
 const texts = (line: string): string[] => splitWords(line).words.map(({ text }) => text);
 
@@ -47,9 +47,9 @@ describe('splitWords', () => {
   });
 });
 
-test('a note is given only if JSON loses its quotes', () => {
+test('a word is refused only if JSON would lose its quotes', () => {
   for (const word of ['{"a":1}', '["a"]', "{'a':1}", '"{"a":1}"'])
-    expect(quotingNotes(`put j ${word}`), word).toEqual([expect.stringMatching(/leaves (\{a:1\}|\[a\])\./)]);
+    expect(() => refuseUnquotedJson(`put j ${word}`), word).toThrow('the quotes would be removed');
   for (const word of [`'{"a":1}'`, String.raw`"{\"a\":1}"`, String.raw`'["it'\''s"]'`, '[1] # "a"', 'a"b"'])
-    expect(quotingNotes(`put j ${word}`), word).toEqual([]);
+    expect(() => refuseUnquotedJson(`put j ${word}`), word).not.toThrow();
 });

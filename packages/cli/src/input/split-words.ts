@@ -1,3 +1,5 @@
+import { UsageError } from '../output/explain-error.js';
+
 /** One word of a line: its unquoted text, and the offset of its raw text in the line. */
 export interface Word {
   readonly text: string;
@@ -40,14 +42,15 @@ export function splitWords(line: string, escapes = OWN_ESCAPES): SplitLine {
   }
 }
 
-/** A note for each word like `{"a":1}`, whose quotes were probably meant as data. */
-export function quotingNotes(line: string): string[] {
-  return splitWords(line)
-    .words.filter(
-      ({ text, start }) =>
-        /^[{[]/.test(text) && line[start] !== "'" && readWord(line, start, OWN_ESCAPES).hasInnerQuote,
-    )
-    .map(({ text }) => `Quotes were removed, which leaves ${text}. To keep them, put the word in single quotes.`);
+/** @throws UsageError for a word like `{"a":1}`, whose quotes were meant as data. */
+export function refuseUnquotedJson(line: string): void {
+  const losesQuotes = ({ text, start }: Word): boolean =>
+    /^[{[]/.test(text) && line[start] !== "'" && readWord(line, start, OWN_ESCAPES).hasInnerQuote === true;
+  if (splitWords(line).words.some(losesQuotes))
+    throw new UsageError(
+      'the quotes would be removed from a word that starts with { or [',
+      `Put JSON in single quotes: '{"a": 1}'.`,
+    );
 }
 
 /**
@@ -110,8 +113,9 @@ function readWord(line: string, start: number, escapes: Escapes): RawWord {
       text += line[position + 1];
       position += 2;
     } else {
-      text += character;
-      position += 1;
+      const run = runAt(line, position, /[^ \t\r\n'"\\]*/y);
+      text += run;
+      position += run.length;
     }
   }
   return { text, end: position, open: undefined, hasInnerQuote };
@@ -123,10 +127,17 @@ function readQuoted(line: string, start: number, quote: Quote, escapes: Escapes)
     const character = line[position] as string;
     if (character === quote) return { text, end: position + 1, open: undefined };
     const escaped = character === '\\' ? escapes[quote][line[position + 1] ?? ''] : undefined;
-    if (escaped !== undefined) position += 1;
-    text += escaped ?? character;
+    const run = escaped ?? character + runAt(line, position + 1, /[^'"\\]*/y);
+    text += run;
+    position += escaped === undefined ? run.length - 1 : 1;
   }
   return { text, end: line.length, open: quote };
+}
+
+/** A word that grew by single characters would take about 30 bytes for each of them. */
+function runAt(line: string, position: number, sticky: RegExp): string {
+  sticky.lastIndex = position;
+  return sticky.exec(line)?.[0] ?? '';
 }
 
 function isBlank(character: string | undefined): boolean {

@@ -32,6 +32,17 @@ describe('lines of a file, as people and Windows save it', () => {
     for (const size of [1, 2, 3, 7, 1_000]) expect(await read(bytes, size)).toEqual(lines);
   });
 
+  test('a slow reader gets all lines of a long file', async () => {
+    let count = 0;
+    for await (const _ of textLines(pieces(Buffer.from('a\n'.repeat(3_000)), 4_000)))
+      if (++count % 100 === 1) await new Promise(setImmediate);
+    expect(count).toBe(3_000);
+  });
+
+  test('a line that no znode could hold is refused before its end', async () => {
+    await expect(read(Buffer.alloc(34 << 20, 'a'), 1 << 20)).rejects.toThrow('a line is too long');
+  });
+
   test('a line that was saved in a code page is none, and says so; the others are read', async () => {
     const found: string[] = [];
     const refused: unknown[] = [];

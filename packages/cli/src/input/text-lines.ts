@@ -1,6 +1,10 @@
-import { TextDecoder } from 'node:util';
+import { isUtf8 } from 'node:buffer';
+import { createInterface } from 'node:readline';
+import { Readable } from 'node:stream';
+import type { TextDecoder } from 'node:util';
+import { VALUE_BYTES_LIMIT_MAX } from '@zkl/client-sdk/internal';
 import { UsageError } from '../output/explain-error.js';
-import { BEGINNING_BYTES, beginningOf, decoderOf, type Encoding } from '../base/decode-text.js';
+import { decoderOf, withEncoding } from '../base/decode-text.js';
 
 /** One line of text, without its line terminator. */
 export interface TextLine {
@@ -8,14 +12,10 @@ export interface TextLine {
   readonly number: number;
   /** Undefined if the bytes are not valid in the detected encoding. */
   readonly text: string | undefined;
-  /** In that case, the line with U+FFFD in place of the invalid bytes. */
-  readonly lossyText?: string;
 }
 
-const LINE_FEED = 0x0a;
-const CARRIAGE_RETURN = 0x0d;
-/** Shared by all lines, because creating a decoder costs more than decoding a typical line. */
-const LINE_DECODER = decoderOf('utf-8');
+/** The largest value that a cluster can allow, with an escape for each of its characters. */
+const LINE_BYTES_MAX = 2 * VALUE_BYTES_LIMIT_MAX;
 
 /**
  * Yields the lines of a file or pipe as they arrive. Accepts UTF-8, and UTF-16 as saved by Windows
@@ -23,24 +23,33 @@ const LINE_DECODER = decoderOf('utf-8');
  * line separators may be part of a value.
  */
 export async function* textLines(input: AsyncIterable<Uint8Array | string>): AsyncGenerator<TextLine, void> {
-  const splitter = new LineSplitter();
-  let begun = false;
-  let first = Buffer.alloc(0);
-  for await (const chunk of input) {
-    const bytes = Buffer.from(chunk as Uint8Array);
-    if (begun) {
-      yield* splitter.add(bytes);
-      continue;
+  let utf16: TextDecoder | undefined;
+  /** UTF-8 with one character for each byte, so that each line can be validated by itself. */
+  async function* bytesAsText(): AsyncGenerator<string> {
+    let lineBytes = 0;
+    for await (const [bytes, encoding] of withEncoding(input)) {
+      if (encoding !== 'utf-8') utf16 ??= decoderOf(encoding, false);
+      const utf8 = Buffer.from(utf16?.decode(bytes, { stream: true }) ?? bytes);
+      lineBytes = utf8.includes('\n') || utf8.includes('\r') ? 0 : lineBytes + utf8.length;
+      if (lineBytes > LINE_BYTES_MAX) throw new UsageError('a line is too long for any znode', 'Split the data.');
+      // After an empty chunk, readline would take the halves of a CRLF for two line ends.
+      if (utf8.length > 0) yield utf8.toString('latin1');
     }
-    first = Buffer.concat([first, bytes]);
-    // Do not wait for a third byte if the user has typed one letter and Enter. An LF alone does not
-    // show the encoding, because it can be half of a UTF-16 character.
-    if (first.length < BEGINNING_BYTES && first[1] !== LINE_FEED) continue;
-    begun = true;
-    yield* splitter.begin(first);
+    yield Buffer.from(utf16?.decode() ?? '').toString('latin1');
   }
-  if (!begun) yield* splitter.begin(first);
-  yield* splitter.end();
+  const source = Readable.from(bytesAsText());
+  let number = 0;
+  try {
+    for await (const line of createInterface({ input: source, crlfDelay: Infinity })) {
+      const bytes = Buffer.from(line, 'latin1');
+      // Concatenated files can have a byte-order mark at the start of any line.
+      const text = bytes.toString().replace(/^\ufeff/, '');
+      const isValid = utf16 === undefined ? isUtf8(bytes) : !text.includes('\ufffd');
+      yield { number: ++number, text: isValid ? text : undefined };
+    }
+  } finally {
+    source.destroy();
+  }
 }
 
 /** Returns the text of a line. @throws UsageError if it could not be decoded. */
@@ -50,63 +59,4 @@ export function requireText({ number, text }: TextLine): string {
     `line ${number} is neither UTF-8 nor UTF-16: the file probably uses a legacy encoding`,
     'Save the file as UTF-8.',
   );
-}
-
-class LineSplitter {
-  #encoding: Encoding = 'utf-8';
-  #toText: TextDecoder | undefined;
-  #rest = Buffer.alloc(0);
-  #number = 0;
-  #endedWithReturn = false;
-
-  begin(bytes: Buffer): TextLine[] {
-    const { encoding, markBytes } = beginningOf(bytes);
-    this.#encoding = encoding;
-    // This decoder is lenient. Invalid characters are detected per line, in #line.
-    if (encoding !== 'utf-8') this.#toText = new TextDecoder(encoding, { ignoreBOM: true });
-    return this.add(bytes.subarray(markBytes));
-  }
-
-  add(bytes: Buffer): TextLine[] {
-    const all = Buffer.concat([this.#rest, this.#toUtf8(bytes)]);
-    const lines: TextLine[] = [];
-    let start = 0;
-    for (let at = this.#rest.length; at < all.length; at += 1) {
-      const byte = all[at];
-      if (byte === LINE_FEED && this.#endedWithReturn && at === start) start = at + 1;
-      else if (byte === LINE_FEED || byte === CARRIAGE_RETURN) {
-        lines.push(this.#line(all.subarray(start, at)));
-        start = at + 1;
-      }
-      this.#endedWithReturn = byte === CARRIAGE_RETURN;
-    }
-    this.#rest = all.subarray(start);
-    return lines;
-  }
-
-  end(): TextLine[] {
-    const last = Buffer.concat([this.#rest, Buffer.from(this.#toText?.decode() ?? '')]);
-    return last.length === 0 ? [] : [this.#line(last)];
-  }
-
-  #toUtf8(bytes: Buffer): Buffer {
-    return this.#toText ? Buffer.from(this.#toText.decode(bytes, { stream: true })) : bytes;
-  }
-
-  #line(bytes: Uint8Array): TextLine {
-    this.#number += 1;
-    try {
-      // Concatenated files can have a byte-order mark at the start of any line.
-      const text = LINE_DECODER.decode(bytes).replace(/^\ufeff/, '');
-      // The lenient UTF-16 decoder has replaced invalid input with U+FFFD.
-      const isValid = this.#encoding === 'utf-8' || !text.includes('\ufffd');
-      return isValid ? { number: this.#number, text } : this.#invalidLine(bytes);
-    } catch {
-      return this.#invalidLine(bytes);
-    }
-  }
-
-  #invalidLine(bytes: Uint8Array): TextLine {
-    return { number: this.#number, text: undefined, lossyText: new TextDecoder().decode(bytes) };
-  }
 }

@@ -96,7 +96,12 @@ export class Output {
 
   /** Like `note`, but only if standard error is a terminal, so that logs get nothing. */
   noteOnTerminal(text: string): void {
-    if ((this.#streams.error as Partial<NodeJS.WriteStream>).isTTY === true) this.note(text);
+    if (this.hasNotesOnTerminal) this.note(text);
+  }
+
+  /** Whether `noteOnTerminal` prints anything. */
+  get hasNotesOnTerminal(): boolean {
+    return !this.json && !this.#isQuiet && (this.#streams.error as Partial<NodeJS.WriteStream>).isTTY === true;
   }
 
   #toStandardError(text: string): void {

@@ -55,6 +55,15 @@ export function formatLocks(locks: readonly LockInfo[], style: Style, columns?: 
   return formatTable(head, rows, style, { columns, optional, movable: needsData ? 'data' : undefined });
 }
 
+/** Names the first holder of a lock, and counts the others. Undefined if it has none. */
+export function describeHolders({ holders: [first], holderCount }: LockInfo): string | undefined {
+  if (first === undefined) return undefined;
+  const session = `session ${hexZxid(first.sessionId)}`;
+  const client = first.session?.client;
+  const name = first.sessionId === 0n ? 'a redlock' : client ? `${nameOf(client)} (${session})` : session;
+  return holderCount > 1 ? `${name} and ${holderCount - 1} more` : name;
+}
+
 export function jsonSession({ sessionId, client, ...session }: SessionInfo): JsonObject {
   return { session: hexZxid(sessionId), ...session, client: client ? { ...client } : null };
 }

@@ -1,8 +1,8 @@
-import { chmod, readFile, rm, writeFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { TextDecoder } from 'node:util';
-import { renameFile } from '../base/rename-file.js';
+import { replaceFile } from '../base/replace-file.js';
 import { decodeText } from '../base/decode-text.js';
 
 /** The number of lines that the history file keeps, and the maximum length of a line. */
@@ -44,15 +44,11 @@ export async function appendHistory(path: string, lines: readonly string[]): Pro
     (line) => line !== '' && !line.includes('\n') && line.length <= HISTORY_LINE_CHARACTERS_MAX,
   );
   if (added.length === 0) return true;
-  const temporary = `${path}.${process.pid}.tmp`;
   try {
     const all = [...(await loadHistory(path)), ...added].slice(-HISTORY_LINES_MAX);
-    await writeFile(temporary, `${all.join('\n')}\n`, { mode: 0o600 });
-    await chmod(temporary, 0o600);
-    await renameFile(temporary, path);
+    await replaceFile(path, `${all.join('\n')}\n`, { mode: 0o600 });
     return true;
   } catch {
-    await rm(temporary, { force: true }).catch(() => undefined);
     return false;
   }
 }

@@ -1,12 +1,12 @@
 import type { CommandSpec } from '../framework/command.js';
 import { withoutSpelling } from '../framework/command-line.js';
 import type { Connection, Context, ShellControl, WorkingDirectory } from '../framework/context.js';
+import { requireDashes } from '../framework/dropped-dashes.js';
 import { type Invocation, parseInvocation } from '../framework/program.js';
 import { requireText, type TextLine, textLines } from '../input/text-lines.js';
 import { showName } from '../output/bytes.js';
 import { EXIT_FAILED, EXIT_INTERRUPTED, EXIT_OK, EXIT_UNKNOWN, UsageError } from '../output/explain-error.js';
 import type { Output } from '../output/output.js';
-import { showNotes } from '../transfer/report.js';
 import { AbovePrompt } from './above-prompt.js';
 import { complete } from './complete.js';
 import { appendHistory, HISTORY_LINES_MAX, loadHistory } from './history-file.js';
@@ -15,7 +15,7 @@ import { PendingCommand } from './pending-command.js';
 import { isUp } from './pinned-server.js';
 import { runCommand } from './run-invocation.js';
 import { showError } from '../output/show-error.js';
-import { quotingNotes, splitWords } from '../input/split-words.js';
+import { refuseUnquotedJson, splitWords } from '../input/split-words.js';
 import { TypedLines } from './typed-lines.js';
 
 /** Options of {@link runShell}. */
@@ -41,8 +41,8 @@ export interface ShellOptions {
  * connection, a session and background jobs between commands. Ctrl-C aborts the current command or
  * clears the line. Without a terminal it prints only the results.
  *
- * @returns 0 for an interactive shell. Otherwise 3 if the outcome of any write is unknown, else 130
- *   if any command was interrupted, else 1 if any failed, else 0.
+ * @returns 0 for an interactive shell. A script stops at its first failure, and returns 3 if the
+ *   outcome of a write is unknown, 130 if it was interrupted, and otherwise 1.
  */
 export async function runShell(options: ShellOptions): Promise<number> {
   return new Shell(options, options.interactive ? await loadHistory(options.historyFile) : []).run();
@@ -58,7 +58,7 @@ class Shell {
   readonly #piped: PipedLines | undefined;
   readonly #jobs: Jobs;
   readonly #codes = new Set<number>();
-  readonly #directory: WorkingDirectory = { current: '/', previous: undefined, hasFailed: false };
+  readonly #directory: WorkingDirectory = { current: '/', previous: undefined };
   #abort: AbortController | undefined;
   #pinned: number | undefined;
   #leaving = false;
@@ -80,7 +80,10 @@ class Shell {
     } else this.#piped = new PipedLines(input);
     const above = new AbovePrompt(screen, () => this.#typed?.editor);
     const aside = interactive ? output.to({ out: above, error: above }) : output;
-    this.#jobs = new Jobs(() => aside);
+    this.#jobs = new Jobs(
+      () => aside,
+      (code) => this.#note(code),
+    );
   }
 
   async run(): Promise<number> {
@@ -122,33 +125,30 @@ class Shell {
     }
   }
 
-  /** Stops at a quoting error, after which a line could be a command or part of a value. */
+  /** Stops at the first failure, also that of a job, because later lines may depend on it. */
   async #runPiped(): Promise<void> {
     const pending = new PendingCommand();
-    let lines: TextLine[] = [];
+    let firstLine = 1;
     try {
       while (!this.#leaving) {
         const line = await this.#piped?.next();
         if (!line) return pending.end();
-        lines.push(line);
-        const command = pending.add(line.text ?? line.lossyText ?? '');
+        if (this.#hasStopped(`before line ${firstLine}`)) return;
+        const command = pending.add(requireText(line));
         if (command === undefined) continue;
-        await this.#runIfDecoded(command, lines);
-        lines = [];
+        await this.#runLine(command);
+        if (this.#hasStopped(`at line ${firstLine}`)) return;
+        firstLine = line.number + 1;
       }
     } catch (error) {
       if (!(error instanceof UsageError)) throw error;
-      this.#fail(new UsageError(`${error.message}, so nothing from line ${lines[0]?.number} on was run`, error.hint));
+      this.#fail(new UsageError(`${error.message}, so nothing from line ${firstLine} on was run`, error.hint));
     }
   }
 
-  async #runIfDecoded(command: string, lines: readonly TextLine[]): Promise<void> {
-    try {
-      for (const line of lines) requireText(line);
-      await this.#runLine(command);
-    } catch (error) {
-      this.#fail(error);
-    }
+  #hasStopped(where: string): boolean {
+    if (this.#codes.size > 0) this.#options.output.note(`the script has stopped ${where}`);
+    return this.#codes.size > 0;
   }
 
   #fail(error: unknown): void {
@@ -164,25 +164,23 @@ class Shell {
       words.map(({ text }) => text),
       this.#options.connection.settings,
     );
-    const code = await this.#runWords(texts, quotingNotes(line), this.#abort.signal);
+    const code = await this.#runWords(line, texts, this.#abort.signal);
     this.#abort = undefined;
-    // A script continues after an error, and its next lines must not write to the wrong directory.
-    if (texts.find((text) => !/^(-|\d+$)/.test(text)) === 'cd' && !this.#options.interactive)
-      this.#directory.hasFailed = code !== EXIT_OK;
     this.#note(code);
   }
 
-  async #runWords(words: readonly string[], notes: readonly string[], signal: AbortSignal): Promise<number> {
+  async #runWords(line: string, words: readonly string[], signal: AbortSignal): Promise<number> {
     const { table, version, colors, interactive } = this.#options;
     let { output } = this.#options;
     try {
+      refuseUnquotedJson(line);
+      requireDashes(table, words);
       const parsed = parseInvocation(table, words, { where: 'shell', version, colors });
       if ('printed' in parsed) {
         output.raw(parsed.printed);
         return EXIT_OK;
       }
       output = output.withJson(output.json || parsed.globals.json === true, colors);
-      showNotes(output, notes);
       return await this.#runInvocation(parsed, output, signal);
     } catch (error) {
       return showError(output, error, { isWrite: false });

@@ -1,7 +1,7 @@
 import type { TextDecoder } from 'node:util';
-import { mistakeHint } from '@zkl/console/internal';
+import { noBreakSpaceHint } from '@zkl/console/internal';
 import type { Token } from 'stream-json/core/parser.js';
-import { BEGINNING_BYTES, beginningOf, decoderOf } from '../base/decode-text.js';
+import { decoderOf, withEncoding } from '../base/decode-text.js';
 
 export type { Token };
 
@@ -47,7 +47,7 @@ export async function parseJson(
   let pending: Position | undefined;
   let pendingText = '';
   let hasBegun = false;
-  const hint = (): string => (pending ? mistakeHint('JSON', pendingText, pending.line) : '');
+  const hint = (): string => (pending ? noBreakSpaceHint(pendingText, pending.line) : '');
   const add = (piece: string): void => {
     const offset = pending ? -1 : piece.search(TOKEN_START);
     if (offset >= 0) [pending, pendingText] = [{ line, column: column + offset }, piece];
@@ -93,23 +93,19 @@ async function* decode(input: AsyncIterable<Uint8Array>): AsyncGenerator<{ text:
   let decoder: TextDecoder | undefined;
   /** Decodes the same bytes without throwing, which shows where the first invalid one is. */
   let lenient: TextDecoder | undefined;
-  let head: Uint8Array = new Uint8Array(0);
-  const next = (chunk: Uint8Array, stream: boolean): { text: string; isInvalid?: true } => {
-    let bytes = chunk;
-    if (decoder === undefined || lenient === undefined) {
-      head = Buffer.concat([head, chunk]);
-      if (stream && head.length < BEGINNING_BYTES) return { text: '' };
-      const { encoding, markBytes } = beginningOf(head);
-      [decoder, lenient, bytes] = [decoderOf(encoding), decoderOf(encoding, false), head.subarray(markBytes)];
-    }
-    const text = lenient.decode(bytes, { stream });
+  const next = (bytes: Uint8Array | undefined, stream: boolean): { text: string; isInvalid?: true } => {
+    const text = lenient!.decode(bytes, { stream });
     try {
-      decoder.decode(bytes, { stream });
+      decoder!.decode(bytes, { stream });
       return { text };
     } catch {
       return { text: text.slice(0, text.indexOf('\ufffd')), isInvalid: true };
     }
   };
-  for await (const chunk of input) yield next(chunk, true);
-  yield next(new Uint8Array(0), false);
+  for await (const [bytes, encoding] of withEncoding(input)) {
+    decoder ??= decoderOf(encoding);
+    lenient ??= decoderOf(encoding, false);
+    yield next(bytes, true);
+  }
+  yield next(undefined, false);
 }

@@ -85,14 +85,6 @@ test.each([
   await expect(read(input)).rejects.toThrow(`f.json, line ${message}`);
 });
 
-test.each([
-  [`\`\`\`json\n${TEXT}\`\`\`\n`, 'line 1 contains a Markdown code fence'],
-  [`${TEXT}\`\`\`\n`, 'line 7 contains a Markdown code fence'],
-  [withLine('{"path": "a", "value": "x, //"} // mine'), 'line 2 contains a // comment'],
-  [withLine('{"path": "a", "value": "x" // mine\n}'), 'line 2 contains a // comment'],
-  [withLine('{"path":\u00a0"a", "value": ""}'), 'line 2 contains a no-break space'],
-  [withLine('{"path": "a", "value": "", "ttlMs": NaN}'), 'line 2 contains NaN'],
-  [withLine('{"path": "a", "value": "", "ttlMs": -Infinity}'), 'line 2 contains Infinity'],
-])('the error for pasted input %# names the cause', async (input, cause) => {
-  await expect(read(input)).rejects.toThrow(cause);
+test('the error for a no-break space names it', async () => {
+  await expect(read(withLine('{"path":\u00a0"a", "value": ""}'))).rejects.toThrow('line 2 contains a no-break space');
 });

@@ -115,8 +115,11 @@ export class ZklClient extends ZklCalls implements Client {
     checkArguments('connect(options)', options, extra);
     checkCallOptions('connect', options, ['serverId']);
     const { serverId, ...call } = copyOptions(options);
-    if (serverId === null) this.#pin(undefined);
-    if (serverId === undefined || serverId === null) return this.#reach({ kind: 'any' }, call);
+    if (serverId === undefined) return this.#reach({ kind: 'any' }, call);
+    if (serverId === null) {
+      this.#pin(undefined);
+      return this.#reach(this.#clusterAccess.route, call);
+    }
     const id = requireServerId('serverId', serverId);
     const server = await this.#reach({ kind: 'server', serverId: id }, call);
     // Pin only after the server has responded, so that a failed call leaves the client unchanged.
@@ -154,8 +157,10 @@ export class ZklClient extends ZklCalls implements Client {
   }
 
   #pin(serverId: number | undefined): void {
+    const isUnpinned = serverId === undefined && this.#clusterAccess.route.kind === 'server';
     this.#clusterAccess.pin(serverId);
-    this.caller.pipeline.reroute();
+    // The stream would otherwise stay on its server, while `connect` reports another.
+    this.caller.pipeline.reroute(isUnpinned);
     this.#opener?.pipeline.reroute();
     for (const session of this.sessions) session.reroute();
   }

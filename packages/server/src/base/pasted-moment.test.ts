@@ -11,7 +11,6 @@ it.each([
   ['the console', '2026-03-14 09:30:00 UTC'],
   ['a tooltip of the console', 'Sat Mar 14 2026 10:30:00 GMT+0100 (Central European Standard Time)'],
   ['the name of a backup', '20260314T093000Z'],
-  ['--json', '"2026-03-14T09:30:00.000Z",'],
   ['the mtime of --json', '1773480600000'],
   ['a metric', '1773480600'],
   ['the manual', '2026-03-14T09:30Z'],
@@ -39,18 +38,8 @@ it.each([
 it.each([
   '0x1000400000007',
   '65540:7',
-  '(65540:7)',
   '0x1000400000007 (65540:7)',
-  'zxid 0x1000400000007 (65540:7), written 2026-03-14T09:30:00.000Z',
-  '0x1000400000007 (65540:7)  2026-03-14T09:30:00.000Z',
-  '0x1000400000007 (2026-03-14T09:30:00.000Z)',
-  '0x1000400000007, 2026-03-14T09:30:00.000Z',
-  '"0x1000400000007",',
   '281492156579847',
-  '281492156579847n',
-  '281,492,156,579,847',
-  '0001000400000007',
-  '20260314T093000Z-0001000400000007',
   'orders-20260314T093000Z-0001000400000007.zklb',
   'follow-00000001-0001000400000007.zklw',
   'snapshot-0001000400000007.zkl',
@@ -71,16 +60,19 @@ it.each([
   ['2026-02-30T09:30Z', 'no such date'],
   ['2026-03-14T25:00Z', 'no such date'],
   ['2026-03-14T11:01Z', 'in the future'],
-  ...['1773480600417123', '1773480600417123456', '20260314093000'].map((text) => [text, 'a time in digits']),
   ['10m', '"10m ago"'],
-  ['1000400000007', 'write 0x1000400000007 if it is'],
-  ['10000000c', 'needs 0x'],
-  ['0x10000000c (1:13)', 'differ'],
   [String(412 * 2 ** 32 + 5), 'Unix time or a zxid'],
-  ...['', '12', 'yesterday', 'now-1M', '03/04/2026 09:30Z', '1:4294967296', `0x1${'0'.repeat(16)}`].map((text) => [
-    text,
-    'or epoch:counter',
-  ]),
+  ...[
+    '',
+    '12',
+    '10000000c',
+    '0001000400000007',
+    'yesterday',
+    'now-1M',
+    '03/04/2026 09:30Z',
+    '1:4294967296',
+    `0x1${'0'.repeat(16)}`,
+  ].map((text) => [text, 'or epoch:counter']),
 ])('refuses %j: %s', (text, cause) => {
   expect(readMoment(text, nowMs)).toEqual({ problem: expect.stringContaining(cause) as unknown });
 });
@@ -92,9 +84,8 @@ it('marks a zxid that could be a time of day', () => {
 });
 
 it('refuses a time for a flag that takes only a zxid, but no usual zxid in decimal', () => {
-  for (const text of ['09:30', '1773480600', '1773480600000', '1773480600417123', '10m ago', '2026-03-14 09:30'])
-    expect(readZxidMoment(text, nowMs), text).toEqual({ isTime: true });
-  expect(readZxidMoment('12', nowMs)).toEqual({ isTime: false });
+  for (const text of ['09:30', '1773480600', '1773480600000', '10m ago', '2026-03-14 09:30', '12'])
+    expect(readZxidMoment(text, nowMs), text).toBeUndefined();
   for (const epoch of [1n, 412n, 4_717n, 400_000n, 400_000_000n]) {
     const zxid = (epoch << 32n) + 5n;
     expect(readZxidMoment(String(zxid), nowMs)).toEqual({ zxid });

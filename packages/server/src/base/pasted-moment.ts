@@ -1,4 +1,4 @@
-/** Reads zxids, fencing tokens and times as people paste them, for every command that takes one. */
+/** Reads zxids, fencing tokens and times, for every command that takes one. */
 import { readTime, type Refusal } from './pasted-time.js';
 
 /**
@@ -11,12 +11,10 @@ const FORMS =
   'give a time with its zone (2026-03-14T09:30:00Z), a time ago ("10m ago"), or a zxid (0x100000002, or epoch:counter)';
 const LENGTH_MAX = 300;
 const CLOCK = /^(?:[01]?\d|2[0-3]):[0-5]\d$/;
-/** zkl prints a zxid with its epoch and counter, its time, or both. */
-const HEX = /^(0x[\da-f]{1,40})(?: \((\d+:\d+)\))?(?:,? (?:written |\()?\d{4}-[\d-]+T[\d:.]+Z\)?)?$/i;
-/** As in the names of backups and snapshots. No decimal number is printed with a leading zero. */
-const PADDED_HEX = /^(?:.*-)?([\da-f]{16})\.zkl[bw]?$|^(?:\d{8}T\d{6}Z-)?(0[\da-f]{15})$/i;
-const DECIMAL = /^(\d{1,40}|\d{1,3}(?:[,_ ]\d{3}){1,12})n?$/;
-const DIGIT_DATE = /^20[2-9]\d(?:0[1-9]|1[0-2])[0-3]\d[0-2]\d(?:[0-5]\d){2}$/;
+/** zkl prints a zxid with its epoch and counter, or without them. */
+const HEX = /^0x([\da-f]{1,40})(?: \(\d+:\d+\))?$/i;
+/** The name of a backup, of a log file of `backup follow`, or of a snapshot. */
+const FILE_NAME = /-([\da-f]{16})\.zkl[bw]?$/;
 /** Few epochs have this many writes, whereas the low 32 bits of any other number are random. */
 const USUAL_COUNTER_MAX = 2n ** 26n;
 /** A smaller number is not taken for a Unix time. */
@@ -24,24 +22,16 @@ const UNIX_MS_MIN = Date.UTC(2020, 0);
 const DAY_MS = 86_400_000;
 
 /** Reads a zxid or a fencing token, which is one. Returns undefined if the text is neither. */
-export function readZxid(pasted: string): bigint | Refusal | undefined {
-  const text = unwrap(pasted);
-  const [, hex, pair] = HEX.exec(text) ?? [];
-  if (hex !== undefined)
-    return pair === undefined || fromPair(pair) === BigInt(hex) ? BigInt(hex) : { problem: 'its two forms differ' };
-  const [, inName, padded = inName] = PADDED_HEX.exec(text) ?? [];
-  if (padded !== undefined) return BigInt(`0x${padded}`);
-  const digits = DECIMAL.exec(text)?.[1]?.replace(/\D/g, '');
-  if (digits === undefined)
-    return /^[\da-f]{9,16}$/i.test(text) ? { problem: 'a hexadecimal number needs 0x before it' } : fromPair(text);
-  const mayBeHex = /^\d{9,16}$/.test(text) && isUsual(BigInt(`0x${digits}`)) && !isUsual(BigInt(digits));
-  if (!mayBeHex) return BigInt(digits);
-  return { problem: `it may be hexadecimal: write 0x${digits} if it is, or else ${toHex(BigInt(digits))}` };
+export function readZxid(text: string): bigint | undefined {
+  const hex = (HEX.exec(text) ?? FILE_NAME.exec(text))?.[1];
+  if (hex !== undefined) return BigInt(`0x${hex}`);
+  // zkl prints no decimal number with a leading zero, but pads hexadecimal ones with them.
+  return /^[1-9]\d{0,39}$/.test(text) ? BigInt(text) : fromPair(text);
 }
 
 /** Reads a zxid or a time that is not in the future. */
 export function readMoment(given: string | Date | bigint, nowMs: number): PastedMoment | Refusal {
-  const text = typeof given === 'string' ? unwrap(given) : '';
+  const text = typeof given === 'string' && given.length <= LENGTH_MAX ? given.trim().replace(/\s+/g, ' ') : '';
   const value = typeof given === 'string' ? fromText(text, nowMs) : given;
   if (typeof value === 'bigint' && value >= 0n && value < 2n ** 64n)
     return CLOCK.test(text) ? { zxid: value, mayBeClock: true } : { zxid: value };
@@ -53,20 +43,12 @@ export function readMoment(given: string | Date | bigint, nowMs: number): Pasted
   return { problem: `${times}: Z means UTC, so give a local time its offset (+01:00)` };
 }
 
-/**
- * Like {@link readMoment}, for a flag that takes only a zxid. `isTime` says that the refused text
- * looks like a time.
- */
-export function readZxidMoment(
-  given: string,
-  nowMs: number,
-): Extract<PastedMoment, { zxid: bigint }> | { readonly isTime: boolean } {
-  const read = readMoment(given, nowMs);
-  if ('zxid' in read) return read;
-  const text = unwrap(given);
+/** Like {@link readMoment}, for a flag that takes only a zxid. Undefined for anything else. */
+export function readZxidMoment(given: string, nowMs: number): Extract<PastedMoment, { zxid: bigint }> | undefined {
   // It could be a Unix time too, but is then far beyond the last write, which the caller checks.
-  if (/^\d{13}$/.test(text) && isUsual(BigInt(text))) return { zxid: BigInt(text) };
-  return { isTime: 'timeMs' in read || isDigitTime(text, nowMs) || readTime(text, nowMs) !== undefined };
+  if (/^[1-9]\d{12}$/.test(given) && isUsual(BigInt(given))) return { zxid: BigInt(given) };
+  const read = readMoment(given, nowMs);
+  return 'zxid' in read ? read : undefined;
 }
 
 /** Why a text such as `9:30` is refused. */
@@ -82,31 +64,12 @@ function fromText(text: string, nowMs: number): Date | bigint | Refusal | undefi
     const both = `${new Date(unixMs).toISOString()} or ${toHex(BigInt(text))}`;
     return { problem: `it could be a Unix time or a zxid: write ${both}` };
   }
-  if (isDigitTime(text, nowMs) && !isUsual(BigInt(text)))
-    return { problem: `it looks like a time in digits: ${FORMS}` };
   // zkl prints neither an epoch nor a counter with a leading zero.
   const zxid = CLOCK.test(text) && /\b0\d/.test(text) ? undefined : readZxid(text);
   // Only an imported tree has writes in epoch 0, so a small decimal number is a mistake.
-  if (zxid !== undefined) return typeof zxid === 'bigint' && zxid < 2n ** 32n && DECIMAL.test(text) ? undefined : zxid;
+  if (zxid !== undefined) return zxid < 2n ** 32n && /^\d+$/.test(text) ? undefined : zxid;
   const time = readTime(text, nowMs);
   return typeof time === 'number' ? new Date(time) : time;
-}
-
-/** Whether the text is a Unix time in microseconds or nanoseconds, or such as `20260314093000`. */
-function isDigitTime(text: string, nowMs: number): boolean {
-  const unixMs = Number(/^(\d{13})(?:\d{3}){1,2}$/.exec(text)?.[1]);
-  return (unixMs >= UNIX_MS_MIN && unixMs <= nowMs + DAY_MS) || DIGIT_DATE.test(text);
-}
-
-/** Removes what a selection in a terminal or in JSON takes along. */
-function unwrap(pasted: string): string {
-  if (pasted.length > LENGTH_MAX) return '';
-  return pasted
-    .trim()
-    .replace(/\s+/g, ' ')
-    .replace(/[,;]$/, '')
-    .replace(/^["'`[(](.*)["'`\])]$/, '$1')
-    .replace(/^zxid /, '');
 }
 
 function fromPair(text: string): bigint | undefined {

@@ -7,7 +7,6 @@ import type { LoadedOptions } from '../options/load-options.js';
 import { ZklServer } from '../zkl-server.js';
 import { exitWith } from './exit.js';
 import { finishLoading } from './finish-loading.js';
-import { noteUnreadInput } from './note-unread-input.js';
 import { addOptionFlags, loadProcessOptions } from './option-flags.js';
 import { returnMemoryAfterDeletes } from './return-memory.js';
 import { loadTelemetry } from './telemetry-module.js';
@@ -25,7 +24,6 @@ export function addRunCommand(program: Command): void {
 
 /** Runs the server until a signal or a fatal error stops it, and then exits the process. */
 async function run({ options, unknownVariables }: LoadedOptions): Promise<void> {
-  noteUnreadInput();
   const log = createProcessLogger({ level: options.logLevel, format: options.logFormat });
   for (const variable of unknownVariables) {
     log.logger.warn(

@@ -18,7 +18,6 @@ import { addImportCommand, addRestoreCommand } from './restore-command.js';
 import { addRunCommand } from './run-command.js';
 import { commonOptionsHelp } from './option-flags.js';
 import { exitWith } from './exit.js';
-import { noteUnreadInput } from './note-unread-input.js';
 
 const program = new Command('zkl-server')
   .description('The server of zkl, a distributed coordination service.')
@@ -28,10 +27,6 @@ const program = new Command('zkl-server')
   .hook('preAction', (_program, command) => {
     // `run` sets the flags itself, once its server has started.
     if (command.name() !== 'run') tuneV8();
-  })
-  // `run` does that itself, once it has read its configuration.
-  .hook('postAction', (_program, command) => {
-    if (command.name() !== 'run') noteUnreadInput();
   })
   .exitOverride();
 addRunCommand(program);

@@ -1,4 +1,4 @@
-import { mistakeHint, yamlReason } from '@zkl/console/internal';
+import { noBreakSpaceHint, yamlReason } from '@zkl/console/internal';
 import { parseYaml } from '@zkl/console/syntax';
 import { isNode, isScalar, visit, type Document } from 'yaml';
 import { readTextOnce } from '../base/read-text-file.js';
@@ -20,13 +20,13 @@ export function readOptionsFile(file: string): [string, unknown][] {
   const text = readText(file);
   const document = parseFile(file, text);
   const content = valueOf(file, document) ?? {};
-  if (!isRecord(content)) throw fileError(file, `does not contain a map of options${mistakeHint('YAML', text)}`);
+  if (!isRecord(content)) throw fileError(file, `does not contain a map of options${noBreakSpaceHint(text)}`);
   const options = new Map(describeOptions().map((option) => [option.key, option]));
   const entry = (path: readonly string[], value: unknown): [string, unknown] => {
     const key = path.join('.');
     const option = options.get(key);
-    // YAML reads a `//` comment or a no-break space as a part of the next key.
-    const hint = /[\s/]/.test(key) ? mistakeHint('YAML', text) : '';
+    // YAML reads a no-break space as a part of the next key.
+    const hint = /\s/.test(key) ? noBreakSpaceHint(text) : '';
     if (hint !== '') throw fileError(file, `has a key that is not an option${hint}`);
     return [key, option === undefined ? value : asWritten(option, value, document, path)];
   };
@@ -76,7 +76,7 @@ function parseFile(file: string, text: string): Document {
   if (error === undefined) return document;
   const { line, col } = lines.linePos(error.pos[0]);
   const problem = `${yamlReason(error.message)} at line ${line}, column ${col}`;
-  throw fileError(file, `is neither YAML nor JSON: ${problem}${mistakeHint('YAML', text)}`);
+  throw fileError(file, `is neither YAML nor JSON: ${problem}${noBreakSpaceHint(text)}`);
 }
 
 /**

@@ -165,10 +165,10 @@ function figuresOf({ durations, errors }: Operations, elapsedMs: number) {
   return {
     count: durations.count,
     perSecond: elapsedMs === 0 ? 0 : round((durations.count / elapsedMs) * 1_000),
-    p50Ms: round(durations.percentileMs(0.5)),
-    p99Ms: round(durations.percentileMs(0.99)),
-    p999Ms: round(durations.percentileMs(0.999)),
-    maxMs: round(durations.maxMs),
+    p50Ms: durations.percentile(50) / 1_000,
+    p99Ms: durations.percentile(99) / 1_000,
+    p999Ms: durations.percentile(99.9) / 1_000,
+    maxMs: durations.max / 1_000,
     errors: Object.fromEntries(errors),
   };
 }

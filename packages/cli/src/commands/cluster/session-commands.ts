@@ -34,12 +34,18 @@ async function connect(context: Context, [wanted]: readonly string[]): Promise<v
     const hint = `Check \`status\`, and start the server${how}.`;
     throw new CommandError('SERVER_DOWN', `server ${id} is not responding`, hint);
   }
-  const { result, elapsedMs } = await timed(() => client.connect({ serverId: id, ...callOptions(context) }));
+  const call = { serverId: id, ...callOptions(context) };
+  if (id === null) {
+    // The client prefers the leader, but only once it knows the leader's address.
+    const { serverId: first, leaderId } = await client.connect(call);
+    if (leaderId !== 0 && leaderId !== first) await isUp(client, leaderId, signal).catch(() => undefined);
+  }
+  const { result, elapsedMs } = await timed(() => client.connect(call));
   if (shell) shell.pinned = id ?? undefined;
   const facts = { server: result.serverId, leader: result.leaderId, elapsedMs };
   const object = { command: 'connect', pinned: id, address: result.address, epoch: result.epoch, ...jsonFacts(facts) };
   output.answer(object, () => {
-    const what = id === null ? 'an automatically chosen server' : `server ${id} only`;
+    const what = id === null ? `server ${result.serverId}, chosen automatically` : `server ${id} only`;
     const role =
       result.leaderId === result.serverId
         ? 'the leader'

@@ -22,7 +22,6 @@ export const electCommand: CommandSpec = defineCommand({
     'fencing token that increases with every term.',
   examples: ['elect /leaders/mailer -- ./send-mail.sh'],
   argTypes: ['znode', 'program'],
-  input: () => 'read',
   options: [quietOption, sessionTimeoutOption],
   run: async (given, [path = '', ...command], options) => {
     const context = applyQuiet(given, options);

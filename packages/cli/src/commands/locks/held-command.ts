@@ -1,3 +1,4 @@
+import { isZklError } from '@zkl/client-sdk';
 import type { Holding } from '@zkl/client-sdk/recipes/lock';
 import { CommandError } from '../../output/explain-error.js';
 import { showError } from '../../output/show-error.js';
@@ -55,17 +56,28 @@ export async function runHeld(
   }
 }
 
+/** How often a cancelled command's lock is checked. */
+const LOSS_POLL_MS = 10;
+
 interface FencedOptions {
   /** What an abort of the holder's signal means, for messages. */
   readonly abortText: string;
   readonly variables?: UserCommandOptions['variables'];
+  /** For a holder whose signal can be aborted by a cancellation, while it keeps the lock. */
+  readonly grace?: {
+    /** The time from SIGTERM to SIGKILL. */
+    readonly ms: number;
+    /** The signal is aborted only once, so it cannot report a loss that follows. */
+    readonly isLost: () => boolean;
+  };
 }
 
 /**
  * Runs a command with a holder's fencing token. If the holder's signal is aborted, the command and
- * its descendants are killed immediately, so that they never run alongside the next holder.
- * Termination signals (Ctrl-C, `kill`, a closed terminal) are forwarded to them. This resolves when
- * all of them have exited, and they never outlive this process.
+ * its descendants are killed immediately, so that they never run alongside the next holder. Only a
+ * cancellation gives them time to clean up. Termination signals (Ctrl-C, `kill`, a closed terminal)
+ * are forwarded to them. This resolves when all of them have exited, and they never outlive this
+ * process.
  *
  * @throws CommandError `COMMAND_NOT_STARTED`
  */
@@ -73,7 +85,7 @@ export async function runFenced(
   { output, signal, interruptions, shell }: Context,
   words: readonly string[],
   holding: Pick<Holding, 'token' | 'signal'>,
-  { abortText, variables }: FencedOptions,
+  { abortText, variables, grace }: FencedOptions,
 ): Promise<CommandEnd & { readonly isKilled: boolean }> {
   let command: GuardedCommand | undefined;
   let survivors: readonly number[] = [];
@@ -86,7 +98,18 @@ export async function runFenced(
       isWrite: false,
     });
   };
-  holding.signal.addEventListener('abort', onLost, { once: true });
+  let timer: NodeJS.Timeout | undefined;
+  const onAbort = (): void => {
+    if (grace === undefined || !isZklError(holding.signal.reason, 'CANCELLED')) return onLost();
+    command?.kill('SIGTERM');
+    const untilMs = performance.now() + grace.ms;
+    timer = setInterval(() => {
+      if (performance.now() < untilMs && !grace.isLost()) return;
+      clearInterval(timer);
+      onLost();
+    }, LOSS_POLL_MS);
+  };
+  holding.signal.addEventListener('abort', onAbort, { once: true });
   try {
     const { code, by } = await runUserCommand(words, {
       ...{ output, signal, interruptions, isInShell: shell !== undefined },
@@ -98,6 +121,7 @@ export async function runFenced(
     });
     return { code, by, isKilled: by === 'SIGKILL' && survivors.length === 0 };
   } finally {
-    holding.signal.removeEventListener('abort', onLost);
+    holding.signal.removeEventListener('abort', onAbort);
+    clearInterval(timer);
   }
 }

@@ -236,8 +236,8 @@ async function inspectorOf({ connection }: Context): Promise<Inspector> {
 
 function sessionId(text: string): bigint {
   // The id of an imported ZooKeeper session is any 64-bit number, even one that looks like a time.
-  const id = readZxid(text);
-  if (typeof id === 'bigint' && id < 2n ** 64n && (id >= 2n ** 32n || /[x:]/i.test(text))) return id;
+  const id = readZxid(text.trim());
+  if (id !== undefined && id < 2n ** 64n && (id >= 2n ** 32n || /[x:]/i.test(text))) return id;
   throw new UsageError(
     `"${text}" is not a session id`,
     'Use an id that `sessions` or `locks` prints, such as 0x100000002.',

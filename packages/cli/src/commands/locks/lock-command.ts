@@ -10,6 +10,7 @@ import { showError } from '../../output/show-error.js';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
 import type { OptionValues } from '../../framework/option-values.js';
 import { type Context, timed } from '../../framework/context.js';
+import { announceWait } from './announce-wait.js';
 import { applyQuiet, FENCING_TOKEN_VARIABLE, quietOption, runHeld, withCause } from './held-command.js';
 import { duration, integerIn } from '../../framework/option-parsers.js';
 import { aborted, acrossSessions, sessionTimeoutOption, useSession } from '../../framework/own-session.js';
@@ -53,7 +54,6 @@ export const lockCommand: CommandSpec = defineCommand({
     'lock /locks/report',
   ],
   argTypes: ['znode', 'program'],
-  input: (args) => (args.length > 1 ? 'read' : undefined),
   options: lockOptions,
   run: async (given, [path = '', ...command], options) => {
     const context = applyQuiet(given, options);
@@ -78,6 +78,7 @@ async function acquire(context: Context, path: string, options: Options): Promis
   await useSession(context, options);
   using limit = joinSignals([context.signal], options.wait);
   const { signal } = limit;
+  using _announcement = announceWait(context, path);
   try {
     return await acrossSessions(
       { ...context, signal },

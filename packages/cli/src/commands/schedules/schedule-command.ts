@@ -1,4 +1,5 @@
 import type { ClientLogger } from '@zkl/client-sdk';
+import { hasEnded } from '@zkl/client-sdk/internal';
 import { schedule, type ScheduledRun, type ScheduleOptions } from '@zkl/client-sdk/recipes/schedule';
 import { onAbort } from '@zkl/client-sdk/signals';
 import { requireProgram } from '../../child-process/user-command.js';
@@ -21,6 +22,9 @@ const DAY_MS = 24 * HOUR_MS;
  * kills the command. Until then, the command decides when to exit, as under `lock`.
  */
 const DRAIN_TIMEOUT_MS = HOUR_MS;
+
+/** As long as `docker stop` waits, and well within the 30 s that `schedules cancel` waits. */
+const CANCEL_GRACE_MS = 10_000;
 
 const scheduleOptions = [
   {
@@ -69,7 +73,6 @@ export const scheduleCommand: CommandSpec = defineCommand({
     'schedule report --cron @daily --time-zone Europe/Berlin -- ./report.sh',
   ],
   argTypes: ['text', 'program'],
-  input: () => 'read',
   options: scheduleOptions,
   run: async (given, [name = '', ...words], options) => {
     const context = applyQuiet(given, options);
@@ -138,8 +141,9 @@ async function runAttempt(context: Context, name: string, words: readonly string
     ZKL_LAST_SUCCESS_AT: run.lastSuccessAt?.toISOString() ?? '',
     ZKL_ATTEMPT: String(attempt),
   };
+  const grace = { ms: CANCEL_GRACE_MS, isLost: () => hasEnded(run) };
   report('started');
-  const { code, by } = await runFenced(context, words, run, { abortText: 'the run was aborted', variables });
+  const { code, by } = await runFenced(context, words, run, { abortText: 'the run was aborted', variables, grace });
   run.signal.throwIfAborted();
   // Many programs exit with 0 when a signal makes them stop early.
   if (context.signal.aborted) throw new Error(`${program} was interrupted`);

@@ -1,11 +1,13 @@
 import { createReadStream, fstatSync } from 'node:fs';
+import { VALUE_BYTES_LIMIT_MAX } from '@zkl/client-sdk/internal';
 import { invisibleBytesOf } from '../../base/decode-text.js';
 import { UsageError } from '../../output/explain-error.js';
 import { hasSyntax, loadSyntaxCheck } from '../../transfer/check-syntax.js';
+import { refused } from '../../transfer/errors.js';
 import { showNotes } from '../../transfer/report.js';
 import type { OptionSpec } from '../../framework/command.js';
 import type { OptionValues } from '../../framework/option-values.js';
-import type { Context } from '../../framework/context.js';
+import { callOptions, type Context } from '../../framework/context.js';
 
 /** The `--from-file` option of commands that store data. */
 export const fromFile = {
@@ -14,14 +16,12 @@ export const fromFile = {
   summary: 'read the data from a file, byte for byte; - is standard input',
 } as const satisfies OptionSpec;
 
-/** Larger than any cluster's value limit. Reading stops here, to limit memory use. */
-const DATA_BYTES_MAX = 64 * 1024 * 1024;
-
 /**
  * Returns the data for a write: the argument, or the unmodified content of `--from-file`. Returns
  * undefined if neither was given.
  *
  * @throws UsageError if both were given, or the file is too large, or a dash stands for a pipe.
+ * @throws CommandError `VALUE_TOO_LARGE`
  */
 export async function readData(
   context: Context,
@@ -34,9 +34,21 @@ export async function readData(
   if (word === '-' && !context.shell) checkDash(context);
   const data = typeof file === 'string' ? await readFile(context, file) : word;
   const name = [path, file].filter((each) => typeof each === 'string').find(hasSyntax);
-  const problem = data !== undefined && name !== undefined ? (await loadSyntaxCheck())(name, data) : undefined;
-  if (problem !== undefined) showNotes(context.output, [`${problem}.`]);
+  if (data !== undefined && name !== undefined) await checkSyntax(context, name, data);
   return data;
+}
+
+/** The size comes first, because parsing YAML takes seconds and 50 MB of memory for each MB. */
+async function checkSyntax(context: Context, name: string, data: Uint8Array | string): Promise<void> {
+  const client = await context.connection.client();
+  const { valueBytesMax } = await client.cluster.limits(callOptions(context));
+  const bytes = Buffer.byteLength(data);
+  if (bytes > valueBytesMax) {
+    const what = `the value has ${bytes} bytes, and the cluster's limit is ${valueBytesMax}`;
+    throw refused('VALUE_TOO_LARGE', what, 'Split the data, or see `limits`.');
+  }
+  const problem = (await loadSyntaxCheck())(name, data);
+  if (problem !== undefined) showNotes(context.output, [`${problem}.`]);
 }
 
 /**
@@ -64,7 +76,7 @@ async function readFile(context: Context, file: string): Promise<Uint8Array> {
   try {
     for await (const chunk of input as AsyncIterable<Uint8Array>) {
       length += chunk.length;
-      if (length > DATA_BYTES_MAX)
+      if (length > VALUE_BYTES_LIMIT_MAX)
         throw new UsageError(`${file} is too large for a znode`, 'Split the data, or store a reference to it.');
       chunks.push(chunk);
     }

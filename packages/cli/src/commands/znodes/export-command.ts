@@ -1,6 +1,5 @@
-import { randomUUID } from 'node:crypto';
-import { open, realpath, rm, stat, writeFile } from 'node:fs/promises';
-import { renameFile } from '../../base/rename-file.js';
+import { realpath, stat, writeFile } from 'node:fs/promises';
+import { replaceFile } from '../../base/replace-file.js';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
 import type { OptionValues } from '../../framework/option-values.js';
 import { answer, type Context } from '../../framework/context.js';
@@ -88,7 +87,7 @@ async function exportSubtree(context: Context, path: string, options: Options): 
     };
   };
   if (file === undefined) await printAll(output, exportText(source, output.json ? result : undefined), signal);
-  else await replaceFile(file, inChunks(exportText(source)), signal);
+  else await saveExport(file, inChunks(exportText(source)), signal);
   showNotes(output, notes());
   const what = `exported ${countOf(source.count, 'znode', 'znodes')} of ${showName(path)}`;
   if (file === undefined) return output.note(output.style.quiet(`${what} at zxid ${formatZxid(exportedAt)}`));
@@ -103,26 +102,15 @@ async function exportSubtree(context: Context, path: string, options: Options): 
  * Replaces a file atomically. Only its owner can read a new file. An existing one keeps its
  * permissions, and a link its target.
  */
-async function replaceFile(file: string, chunks: Iterable<string>, signal: AbortSignal): Promise<void> {
+async function saveExport(file: string, chunks: Iterable<string>, signal: AbortSignal): Promise<void> {
   const existing = await stat(file).catch(() => undefined);
-  const target = existing?.isFile() ? await realpath(file) : file;
-  const temporary = `${target}.${randomUUID().slice(0, 8)}.tmp`;
   try {
     // A pipe or a device must be written to, not replaced.
     if (existing && !existing.isFile()) return await writeFile(file, chunks, { signal });
-    const handle = await open(temporary, 'wx', existing?.mode ?? 0o600);
-    try {
-      if (existing) await handle.chmod(existing.mode);
-      await writeFile(handle, chunks, { signal });
-      await handle.sync();
-    } finally {
-      await handle.close();
-    }
-    await renameFile(temporary, target);
+    await replaceFile(existing ? await realpath(file) : file, chunks, { mode: existing?.mode ?? 0o600, signal });
   } catch (error) {
-    await rm(temporary, { force: true }).catch(() => undefined);
     if (signal.aborted) throw error;
-    const what = `cannot write ${file}: ${(error as Error).message.replaceAll(temporary, file)}`;
+    const what = `cannot write ${file}: ${(error as Error).message.replaceAll(/\.[\da-f]{8}\.tmp/g, '')}`;
     throw new CommandError('FILE_NOT_WRITTEN', what, 'Check the directory, its permissions and the free space.');
   }
 }

@@ -53,7 +53,6 @@ export const importCommands: readonly CommandSpec[] = [
       'says that it is not atomic, and can be repeated if it stops.',
     examples: ['import /app --from-file app.json', 'import /app --from-file app.json --prune --dry-run'],
     isWrite: true,
-    input: (_, { fromFile }) => (fromFile === undefined ? 'read' : undefined),
     options: importOptions,
     run: (context, [path = ''], options) => importExport(context, path, options),
   }),

@@ -7,20 +7,12 @@ import type { JsonObject } from '../../output/output.js';
 import { briefStat, countOf, jsonStat } from '../../output/stat.js';
 import type { Style } from '../../output/style.js';
 import { formatZxid } from '../../base/zxid.js';
-import { quotingNotes } from '../../input/split-words.js';
-import { showNotes } from '../../transfer/report.js';
 import { type CommandSpec, defineCommand } from '../../framework/command.js';
 import { answer, callOptions, type Context, timed } from '../../framework/context.js';
 import { keepUntilInterrupted, sessionTimeoutOption, useSession } from '../../framework/own-session.js';
 import { attribution } from './register-commands.js';
 import { resolvePath } from '../../framework/znode-paths.js';
-import {
-  areStatements,
-  readArguments,
-  readLines,
-  type TransactionLine,
-  transactionUsage,
-} from '../../framework/transaction-text.js';
+import { readArguments, readLines, type TransactionLine, transactionUsage } from '../../framework/transaction-text.js';
 
 /** Maximum number of lines read from standard input. No valid transaction is this long. */
 const LINES_MAX = 10_000;
@@ -44,13 +36,11 @@ export const transactionCommand: CommandSpec = defineCommand({
   ],
   argTypes: ['statement'],
   isWrite: true,
-  input: (args) => (args.length === 0 ? 'read' : undefined),
   takesAnyWord: true,
   options: [sessionTimeoutOption],
   run: async (context, args, options) => {
     const lines =
       args.length > 0 ? readArguments(args, (path, use) => resolvePath(context, path, use)) : await readInput(context);
-    if (areStatements(args)) showNotes(context.output, args.flatMap(quotingNotes));
     const ephemeral = lines.some(({ isEphemeral }) => isEphemeral);
     const session = ephemeral ? await useSession(context, options) : undefined;
     const { result, elapsedMs } = await timed(() => send(session ?? context.connection, lines, callOptions(context)));
@@ -87,7 +77,6 @@ async function readInput({ output, shell, signal }: Context): Promise<Transactio
   } finally {
     signal.removeEventListener('abort', onAbort);
   }
-  showNotes(output, lines.flatMap(quotingNotes));
   return readLines(lines);
 }
 

@@ -6,6 +6,7 @@ import { type CommandSpec, defineCommand, type OptionSpec } from '../../framewor
 import type { OptionValues } from '../../framework/option-values.js';
 import { answer, callOptions, timed } from '../../framework/context.js';
 import { createMode, modeOptions, ttlOption } from '../../framework/create-mode.js';
+import { refuseIgnoredInput } from '../../input/ignored-input.js';
 import { fromFile, readData } from './data-input.js';
 import * as parsers from '../../framework/option-parsers.js';
 import { keepUntilInterrupted, sessionTimeoutOption, useSession } from '../../framework/own-session.js';
@@ -121,7 +122,6 @@ export const treeCommands: readonly CommandSpec[] = [
     ],
     argTypes: ['znode'],
     isWrite: true,
-    input: ([, word], { fromFile: file }) => (word === undefined && file === undefined ? 'expected' : undefined),
     options: [
       ...modeOptions,
       { flags: '-p, --parents', summary: 'also create the missing parents, as persistent znodes without data' },
@@ -132,6 +132,7 @@ export const treeCommands: readonly CommandSpec[] = [
     run: async (context, [path = '', word], options) => {
       const mode = createMode(options);
       const data = await readData(context, path, word, options);
+      if (data === undefined && !context.shell) await refuseIgnoredInput();
       const session = mode.mode === 'ephemeral' ? await useSession(context, options) : undefined;
       const calls = session ?? (await context.connection.client());
       const flags = { ifAbsent: options.ifAbsent === true, parents: options.parents === true };

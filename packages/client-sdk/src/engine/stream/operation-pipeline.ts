@@ -260,8 +260,8 @@ export class OperationPipeline implements StreamConnectionEvents {
   }
 
   /** Reconnects if the stream is not on the server that the client should now use. */
-  reroute(): void {
-    if (this.isOpen && !this.#connection.isWellPlaced) this.#connection.move();
+  reroute(isForced = false): void {
+    if (this.isOpen && (isForced || !this.#connection.isWellPlaced)) this.#connection.move();
   }
 
   /**

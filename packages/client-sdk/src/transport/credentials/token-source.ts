@@ -1,4 +1,3 @@
-import { tokenMistake } from '@zkl/wire/internal';
 import type { Credentials } from '../../base/api/credentials.js';
 import { lost } from '../channel/call-results.js';
 import type { Failed } from '../channel/channel.js';
@@ -130,11 +129,7 @@ async function answerOf(token: Token): TokenAnswer {
 export function requireToken(value: unknown, what = 'credentials.token'): string {
   const token = typeof value === 'string' ? value.trim() : '';
   if (/^[!-~]{1,8192}$/.test(token)) return token;
-  const mistake = tokenMistake(token);
-  throw badArguments(
-    `${what} is not a valid bearer token${mistake ? `, because ${mistake}` : ''}`,
-    'Use 1 to 8,192 ASCII characters without spaces',
-  );
+  throw badArguments(`${what} is not a valid bearer token`, 'Use 1 to 8,192 ASCII characters without spaces');
 }
 
 function notInClearText(address: string): string {

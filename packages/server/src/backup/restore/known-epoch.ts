@@ -23,11 +23,8 @@ function epochOfToken(given: bigint | string): number {
   // Tokens are printed in decimal, and a moved one is stored with a leading zero.
   const token = /^\d{1,40}n?$/.test(text) ? BigInt(text.replace('n', '')) : readZxid(text);
   // The message does not repeat the text, which may be a bearer token.
-  if (typeof token !== 'bigint') {
-    const rule =
-      '--after-token must be a fencing token with all its digits, such as 281492156579847 or 0x1000400000007';
-    refuse(token === undefined ? rule : `${rule}: ${token.problem}`);
-  }
+  if (token === undefined)
+    refuse('--after-token must be a fencing token with all its digits, such as 281492156579847 or 0x1000400000007');
   if (token >> 32n > EPOCH_MAX) refuse(`--after-token ${token} is too large for a fencing token: check its digits`);
   const { epoch } = zxidFromBigint(token);
   if (epoch === 0)

@@ -165,11 +165,6 @@ it.each([[[]], [[{ use: 'enc' }]]])('fails the check of the keys %j, which verif
   expect(() => checkKeySet(join(folder, 'keys.json'))).toThrow('no key is usable');
 });
 
-it.each(['"zkl_abc"', "'a.b.c'"])('says that the unknown token %s is in quotes', async (token) => {
-  const permit = new Permit(controlOf(POLICY).control, { encrypted: true, certificate: undefined, address: undefined });
-  expect((await permit.authenticate(token))?.message).toContain('probably because it is in quotes');
-});
-
 it('audits the names in a certificate that matches no caller', () => {
   const { control, log } = controlOf(POLICY);
   for (const names of [['zkl:old', 'old.example'], []]) {

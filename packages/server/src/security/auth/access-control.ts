@@ -6,7 +6,6 @@
  * time, and a change also applies to open connections. Encryption is in `../tls`.
  */
 
-import { tokenMistake } from '@zkl/wire/internal';
 import type { WatchedFiles } from '../../base/watched-files.js';
 import { AuditLog } from '../audit-log.js';
 import type { Logger } from '../../base/logger.js';
@@ -98,11 +97,7 @@ export class AccessControl implements PermitIssuer {
   check(text: string, { address }: Origin): PresentedToken | Promise<PresentedToken> {
     const { policy, signed } = this.#trust;
     const token = readToken(text);
-    if (!('hash' in token) || policy.content.owners.token.has(token.hash)) return token;
-    // The hash is kept, because a later policy may list the token as it is.
-    const mistake = tokenMistake(text);
-    if (mistake !== undefined) return { ...token, mistake };
-    if (!looksSigned(text)) return token;
+    if (!('hash' in token) || policy.content.owners.token.has(token.hash) || !looksSigned(text)) return token;
     return (
       signed?.check(text, token.hash, address) ?? {
         by: 'jwt',

@@ -37,6 +37,8 @@ export interface Identity {
 
 type Found = { readonly name?: string | undefined; readonly problem?: string; readonly untilMs?: number };
 
+const UNKNOWN_TOKEN =
+  'The bearer token matches no caller in the policy. Send the token alone, without quotes or base64.';
 const IN_CLEAR_TEXT =
   'The bearer token was sent in plaintext from another machine and may have been intercepted: replace it, and connect with TLS.';
 
@@ -67,9 +69,7 @@ function byToken({ policy, signed }: Trust, { encrypted, address = '' }: Origin,
   const { owners } = policy.content;
   if (token.by === 'token') {
     const name = owners.token.get(token.hash);
-    if (name !== undefined) return { name };
-    const cause = token.mistake === undefined ? '' : `, probably because ${token.mistake}`;
-    return { problem: `The bearer token matches no caller in the policy${cause}.` };
+    return name === undefined ? { problem: UNKNOWN_TOKEN } : { name };
   }
   const untilMs = token.expiresAtMs + CLOCK_TOLERANCE_MS;
   if (Date.now() >= untilMs) return { problem: EXPIRED };

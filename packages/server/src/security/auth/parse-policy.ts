@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
-import { mistakeHint } from '@zkl/console/internal';
+import { noBreakSpaceHint } from '@zkl/console/internal';
 import { yamlSteps } from '@zkl/console/syntax';
 import { isValidPath } from '@zkl/wire';
 import { ServerError } from '../../base/server-error.js';
@@ -42,7 +42,7 @@ function* policySteps(text: string, file: string): Generator<undefined, Policy> 
   const yaml = new YamlReader(yield* yamlSteps(text, YAML_OPTIONS));
   const policy = new PolicyParser(yaml).parse(createHash('sha256').update(text).digest('hex').slice(0, 8));
   if (yaml.problems.length > 0)
-    throw new ServerError('CONFIGURATION', describe(yaml.problems, file, mistakeHint('YAML', text)));
+    throw new ServerError('CONFIGURATION', describe(yaml.problems, file, noBreakSpaceHint(text)));
   return policy;
 }
 

@@ -18,8 +18,6 @@ describe('a policy file', () => {
     ['# nothing', ':1: the policy is empty'],
     ['- a', 'must be a map'],
     ['grants: [', 'invalid YAML'],
-    ['```json\n{"grants": []}\n```', 'line 1 contains a Markdown code fence'],
-    ['// mine\n{"grants": []}', 'line 1 contains a // comment'],
     ['enforce: true\ngrants:\u00a0[]', 'line 2 contains a no-break space'],
     ['grants: []\n---\nenforce: false', 'must contain one YAML document'],
     ['grants: []\ngrants: []', ':2: "grants" appears twice'],

@@ -5,7 +5,7 @@ import { createHash } from 'node:crypto';
  * or why it is invalid. Never the token itself.
  */
 export type PresentedToken =
-  | { readonly by: 'token'; readonly hash: string; readonly mistake?: string }
+  | { readonly by: 'token'; readonly hash: string }
   | {
       readonly by: 'jwt';
       readonly subject: string;

@@ -62,7 +62,7 @@ function materialOf(texts: TlsMaterial['pems'], options: ServerOptions['tls']): 
   const presented = certificatesIn(texts.cert, certFile);
   const trusted = texts.ca === undefined ? [] : certificatesIn(texts.ca, caFile);
   const keyFile = `tls.keyFile ${options.keyFile ?? ''}`;
-  checkKeyPair(presented, readPrivateKey(texts.key, keyFile, createPrivateKey), certFile, keyFile, texts.cert);
+  checkKeyPair(presented, readPrivateKey(texts.key, keyFile, createPrivateKey), certFile, keyFile);
   const pems = {
     cert: pemBlocks(texts.cert, 'certificate', certFile).join(''),
     key: pemBlocks(texts.key, 'private key', keyFile).join(''),
