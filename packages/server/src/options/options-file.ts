@@ -66,7 +66,7 @@ function readText(file: string): string {
 }
 
 function parseFile(file: string, text: string): Document {
-  const { documents, lines, excess } = parseYaml(text, { uniqueKeys: true, tokensMax: TOKENS_MAX });
+  const { documents, lines, excess } = parseYaml(text, { uniqueKeys: true, tokensMax: TOKENS_MAX, documentsMax: 2 });
   const [document, second] = documents;
   if (document === undefined)
     throw fileError(file, `has ${excess?.reason} at line ${excess?.line}, which is the limit`);

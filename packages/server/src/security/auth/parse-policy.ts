@@ -13,7 +13,7 @@ const NAME = /^[A-Za-z0-9][\w.-]{0,63}$/;
 const TOKEN_HASH = /^sha256:[\da-f]{64}$/;
 const PROBLEMS_SHOWN_MAX = 20;
 /** Enough for 10,000 grants. The failsafe schema keeps all scalars as strings. */
-const YAML_OPTIONS = { tokensMax: 300_000, schema: 'failsafe', uniqueKeys: false } as const;
+const YAML_OPTIONS = { tokensMax: 300_000, documentsMax: 2, schema: 'failsafe', uniqueKeys: false } as const;
 
 /**
  * Parses and validates the text of a policy file.
@@ -50,8 +50,9 @@ function* policySteps(text: string, file: string): Generator<undefined, Policy> 
 function describe(problems: YamlProblem[], file: string, hint: string): string {
   const lines = problems
     .sort((a, b) => a.line - b.line)
+    .slice(0, PROBLEMS_SHOWN_MAX)
     .map(({ line, problem }, index) => `${file}:${line}: ${problem}${index === 0 ? hint : ''}`);
-  const rest = lines.splice(PROBLEMS_SHOWN_MAX).length;
+  const rest = problems.length - lines.length;
   return [...lines, ...(rest > 0 ? [`${file}: and ${rest} more`] : [])].join('\n');
 }
 

@@ -90,6 +90,13 @@ cluster: [{ to: a, allow: observe }]`);
     await expect(parsePolicyAsync(text, 'p.yaml')).rejects.toThrow(message);
   });
 
+  it.each([
+    [']', /^p\.yaml:1: invalid YAML: Unexpected flow-seq-end token in YAML document$/],
+    ['---\n', /^p\.yaml:2: the file must contain one YAML document, but a second starts here$/],
+  ])('stops at the first error in a file full of %j, long before the limit of tokens', (part, message) => {
+    expect(() => parse(part.repeat(400_000))).toThrow(message);
+  });
+
   it('accepts 10,000 grants, and refuses too many tokens', { tags: 'slow' }, () => {
     const grants = (count: number) =>
       `grants:\n${'  - { to: anyone, path: /a, allow: [read, write] }\n'.repeat(count)}`;
