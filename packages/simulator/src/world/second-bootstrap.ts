@@ -10,9 +10,10 @@ const BOOTSTRAP_ELECTION_TIMEOUTS = 12;
 
 /**
  * A final scenario in which empty servers that have met their cluster must not start a second one.
- * All servers begin with new disks, and with `initialClusterState: auto`.
+ * All servers begin with new disks.
  *
- * 1. All but one follower start, and find each other empty. The cluster is then cut in two.
+ * 1. All but one follower start, and find each other empty. The cluster is then cut in two. The
+ *    side that is to lead runs with `initialClusterState: always`, and all others with `auto`.
  * 2. That follower starts, and reaches both sides. A bare majority commits a write, and the others
  *    stay empty.
  * 3. The follower loses its disk, and the rest of the majority stops or is cut off.
@@ -28,7 +29,8 @@ export function* loseDiskBesideEmptyServers(scenario: ScenarioContext): Events {
   const away = [...others, servers.at(-1)!];
   for (const server of servers) {
     server.loseDisk();
-    server.operatorError = UNCHECKED;
+    // Otherwise the follower, which has all reports first, would be the only candidate.
+    server.operatorError = { ...UNCHECKED, isForced: away.includes(server) };
   }
   for (const server of [...away, ...empty]) server.start();
   yield* scenario.runFor(MEETING_MS + 4 * settings.electionTimeoutMs);
@@ -57,7 +59,7 @@ export function* loseDiskBesideEmptyServers(scenario: ScenarioContext): Events {
 
   follower.losePower();
   follower.disk.replace(disk);
-  follower.operatorError = UNCHECKED;
+  for (const server of servers) server.operatorError = UNCHECKED;
   network.heal(linksBetween([follower, ...empty], away));
   for (const server of servers) server.start();
   yield* scenario.runUntil(() => servers.every(({ isHealthy }) => isHealthy), 'the empty servers get no data');
