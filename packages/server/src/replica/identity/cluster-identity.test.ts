@@ -225,6 +225,15 @@ describe('a server without data', () => {
     expect(identity.mustNotBootstrap).toBe(hasMet);
   });
 
+  it('votes by default only once every initial member has reported an empty directory', async () => {
+    const { identity } = identityOf();
+    await identity.beforeVoting(EMPTY);
+    identity.onPeerInfo(1, info({ empty: true, currentEpoch: 0, committed: zxid(0, 0), history: undefined }), true);
+    expect(identity.mustNotBootstrap).toBe(true);
+    findPeersEmpty(identity);
+    expect(identity.mustNotBootstrap).toBe(false);
+  });
+
   it('stores that it has met its cluster as soon as its disk has space', async () => {
     const { identity, logStore } = identityOf();
     await identity.beforeVoting(EMPTY);
