@@ -29,7 +29,7 @@ it.each<[string, Partial<Source>, Partial<Findings>, string[]]>([
   ['a backup', { kind: 'backup' }, {}, ['joined']],
   ['a continuous backup', { kind: 'followFolder' }, {}, ['joined']],
   ['a backup of a cluster that could not grow', { kind: 'backup' }, { levels: [2, 2] }, []],
-  ['a higher feature level', {}, { levels: [2, 3] }, ['0.3']],
+  ['a higher feature level', {}, { levels: [2, 3] }, ['rose from 2 to 3']],
   ['a silent member', {}, { unreached: ['server 2'] }, ['server 2']],
   ['an unknown epoch', {}, { isEpochKnown: false }, ['--after-epoch']],
   ['a large epoch', {}, { epoch: 2 ** 21 }, ['53 bits']],
