@@ -94,6 +94,12 @@ it.each(['systemctl kill --signal=KILL zkl', 'systemctl restart zkl; systemctl r
   },
 );
 
+it('a server that has lost its disk fetches the data, with its configuration unchanged', async () => {
+  await db1('systemctl stop zkl; rm -r /var/lib/zkl; systemctl start zkl');
+  await allServe();
+  expect(await db1(`${asOps}; zkl ls / --server 1`)).toContain('saved');
+});
+
 it('the backup timer is scheduled, and only the newest seven backups are kept', async () => {
   expect(await db1('systemctl show zkl-backup.timer -p NextElapseUSecRealtime')).toMatch(/ 0[23]:\d\d:\d\d/);
   const seen = new Set<string>();
