@@ -28,7 +28,7 @@ describe('the level in words', () => {
       /^feature level 0; .* to 1\nwill be raised in 50 min; until then every server can be downgraded/,
     );
     expect(told({ risesInMs: 1_500 })).toContain('will be raised in 2 s');
-    expect(told({ plan: 'now' })).toContain('will be raised immediately');
+    expect(told({ plan: 'now' })).toContain('will be raised immediately; no server can then be downgraded');
     expect(told({ plan: 'hold' })).toContain('on hold: the feature level stays');
     expect(told({ level: 1 })).toBe('feature level 1: the highest that this release supports');
   });

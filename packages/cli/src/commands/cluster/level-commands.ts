@@ -113,8 +113,10 @@ export function describeLevel({ level: now, levelMax, plan, members, risesInMs }
     lines.push(`being raised to ${to}: server ${ids} cannot be downgraded`);
   } else if (plan === 'hold')
     lines.push('on hold: the feature level stays the same until `level --release-hold` or `level --now`');
+  else if (missing.length === 0 && plan === 'now')
+    lines.push('will be raised immediately; no server can then be downgraded to the previous release');
   else if (missing.length === 0) {
-    const when = plan === 'now' ? 'immediately' : risesInMs === undefined ? 'later' : `in ${timeOf(risesInMs)}`;
+    const when = risesInMs === undefined ? 'later' : `in ${timeOf(risesInMs)}`;
     lines.push(`will be raised ${when}; until then every server can be downgraded to the previous release`);
   }
   return [...lines, ...missing.map((what) => `waiting for ${what}`)];

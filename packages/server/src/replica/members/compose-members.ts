@@ -82,7 +82,7 @@ export function recallMembers({ options, membership, node }: ReplicaCore): void 
   if (joined.length > 0 && !options.acceptsNewMembers) {
     throw new ServerError(
       'CONFIGURATION',
-      `server ${joined.join(', ')} joined this cluster, so this server needs the cluster's peer secret, a fixed port, and tls.caFile if TLS is required. It cannot use tls.mode auto`,
+      `${joined.length === 1 ? 'server' : 'servers'} ${joined.join(', ')} joined this cluster, so this server needs the cluster's peer secret, a fixed port, and tls.caFile if TLS is required. It cannot use tls.mode auto`,
     );
   }
   const error = loneBootstrapError(options, ids);

@@ -28,7 +28,7 @@ export function loneBootstrapError(options: Options, ids: readonly ServerId[]): 
   if (!bootstrapsAlone(options) || others.length === 0) return undefined;
   return new ServerError(
     'CONFIGURATION',
-    `server ${others.join(', ')} joined this cluster, but server ${options.serverId} would start a second cluster if it lost its data directory: start it ${REMEDY}`,
+    `${others.length === 1 ? 'server' : 'servers'} ${others.join(', ')} joined this cluster, but server ${options.serverId} would start a second cluster if it lost its data directory: start it ${REMEDY}`,
   );
 }
 
