@@ -3,7 +3,7 @@ import { finished } from 'node:stream/promises';
 import { setImmediate, setTimeout as delay } from 'node:timers/promises';
 import { UsageError } from '../output/explain-error.js';
 
-/** How long an empty pipe may take to close, as those of cron and CI runners do at once. */
+/** How long an empty pipe may take to close, as that of cron does at once. */
 const PIPE_WAIT_MS = 1_000;
 
 /**
