@@ -58,7 +58,12 @@ export async function runScene({ sdk, serverProgram }: Release, scene: Scene): P
     return clients.at(-1)!;
   };
   cleanup.defer(() => Promise.allSettled(clients.map((client) => client.close())));
-  const lock = async (path: string, client = open()) => new sdk.Lock(await client.session(), path).acquire();
+  const lock = async (path: string, client = open()) => {
+    const session = await client.session();
+    // A client stays open for a lock that is still held.
+    cleanup.defer(() => session.close({ timeoutMs: 1_000 }));
+    return new sdk.Lock(session, path).acquire();
+  };
 
   const healthy = open();
   const epoch = async (): Promise<number> => Number((await healthy.put('/large', '')).zxid >> 32n);

@@ -7,7 +7,7 @@ import { APP_GRANT, POLICY, startGuarded, tokenOf } from './support.js';
 it('a producer that may only write creates its queue, and a consumer needs no grant above it', async () => {
   await using cleanup = new Cleanup();
   const { baseUrl, setPolicy } = await startGuarded(cleanup);
-  await using client = createClient({ endpoints: [baseUrl], credentials: { token: tokenOf('app') } });
+  const client = cleanup.use(createClient({ endpoints: [baseUrl], credentials: { token: tokenOf('app') } }));
   await setPolicy(POLICY.replace(APP_GRANT, APP_GRANT.replace('read, ', '')));
   await Promise.all(['a', 'b'].map((item) => enqueue(client, '/top/app/queue', item)));
   await expect(client.get('/top/app/queue')).rejects.toMatchObject({ code: 'NO_AUTH' });

@@ -13,7 +13,7 @@ it('a lock becomes free again after its holder and its waiter briefly lost their
   using _warning = expectWarning('ZKL_RECIPE_FAILED');
   await using cleanup = new Cleanup();
   const { baseUrl, setPolicy } = await startGuarded(cleanup);
-  await using client = createClient({ endpoints: [baseUrl], credentials: { token: tokenOf('app') } });
+  const client = cleanup.use(createClient({ endpoints: [baseUrl], credentials: { token: tokenOf('app') } }));
   // The timeout is long, so that no heartbeat is refused meanwhile and suspends a session.
   const options = { timeoutMs: 120_000 };
   const [holder, waiter] = await Promise.all([client.session(options), client.session(options)]);
@@ -36,7 +36,7 @@ it('a lock becomes free again after its holder and its waiter briefly lost their
 it('a lock waiter whose watch is refused removes its queue entry', async () => {
   await using cleanup = new Cleanup();
   const { baseUrl } = await startGuarded(cleanup, { limits: { watchesPerStreamMax: 1 } });
-  await using client = createClient({ endpoints: [baseUrl], credentials: { token: tokenOf('app') } });
+  const client = cleanup.use(createClient({ endpoints: [baseUrl], credentials: { token: tokenOf('app') } }));
   const [holder, waiter] = await Promise.all([client.session(), client.session()]);
   await new Lock(holder, PATH).acquire();
   await new Lock(waiter, PATH).tryAcquire();
@@ -53,12 +53,14 @@ it.each([true, false])(
     // The caller may not watch /top, which is the common ancestor of its locks.
     const policy = POLICY + APP_GRANT.replace('/top/app', '/top/apple');
     const { baseUrl, setPolicy } = await startGuarded(cleanup, { limits: { watchesPerStreamMax: 1 } }, policy);
-    await using client = createClient({
-      endpoints: [baseUrl],
-      credentials: { token: tokenOf('app') },
-      logger: false,
-      stream,
-    });
+    const client = cleanup.use(
+      createClient({
+        endpoints: [baseUrl],
+        credentials: { token: tokenOf('app') },
+        logger: false,
+        stream,
+      }),
+    );
     const session = await client.session({ timeoutMs: 120_000 });
     await session.watch('/top/app/a').ready();
     const reads = vi.spyOn(session, 'multiRead');
@@ -84,7 +86,7 @@ describe('locks beyond the limit on watches, under two grants,', () => {
     const guarded = await startGuarded(cleanup, { limits: { watchesPerStreamMax: 1 } }, policyText);
     const credentials = { token: tokenOf('app') };
     const client = createClient({ endpoints: [guarded.baseUrl], credentials, logger: false, chroot: '/top' });
-    cleanup.add(() => client.close());
+    cleanup.use(client);
     const session = await client.session({ timeoutMs: 120_000 });
     await session.watch('/app/a').ready();
     const reads = vi.spyOn(session, 'multiRead');

@@ -107,7 +107,8 @@ const SCENES: Record<string, (stage: Stage) => Promise<void>> = {
     await slow.exists('/');
     const session = await slow.session();
     const held = await new Lock(session, '/lock').acquire();
-    writeMany(slow, 20).catch(ignore);
+    // The release waits for these writes, which take 12 s.
+    writeMany(slow, 4).catch(ignore);
     // A read that waits for a future zxid blocks its stream, so its timeout replaces the stream.
     await session.exists('/', { consistency: 'local', atLeast: session.id + 1_000_000n, timeoutMs: 500 }).catch(ignore);
     held.release().catch(ignore);

@@ -2,6 +2,7 @@ import { createClient } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { firstSeed } from '@zkl/dev-tools/seeds';
 import { expect, onTestFinished, test } from 'vitest';
+import { abandonHandles } from '../support/cleanup.js';
 import { PATIENCE_MS } from '../support/until.js';
 import { countEvents } from './faults/server-events.js';
 import { equalDigests, startTrialCluster } from './faults/trial-cluster.js';
@@ -35,6 +36,7 @@ test.for([
       createClient({ endpoints: [endpoint], discover: false, timeoutMs: PATIENCE_MS }),
     );
     onTestFinished(async ({ task }) => {
+      for (const client of clients) abandonHandles(client);
       await Promise.all(clients.map((client) => client.close()));
       await servers.end({ keep: task.result?.state === 'fail' });
     });

@@ -299,11 +299,3 @@ describe('a harmless argument stays harmless', () => {
     expect(closing.state).toBe('closed');
   });
 });
-
-it('warns once of a session timeout that looks like seconds', async () => {
-  const lines: string[] = [];
-  const warn = ({ event }: sdk.ClientLogFields, line: string) => event === 'suspicious_argument' && lines.push(line);
-  await using logged = cluster.client({ logger: { info: work, warn } });
-  for (let round = 0; round < 2; round++) await logged.session({ timeoutMs: 30 });
-  expect(lines).toEqual([expect.stringContaining('30 ms')]);
-});

@@ -9,7 +9,7 @@ import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { connectTo } from '../server/clients.js';
 import { openSession } from '../server/stream-client.js';
-import { Cleanup } from '../support/cleanup.js';
+import { abandonHandles, Cleanup } from '../support/cleanup.js';
 import { Cluster } from '../support/cluster.js';
 import { eventually, NEVER_MS, PATIENCE_MS, until } from '../support/until.js';
 import { startProgram, type RunningProgram } from './start-program.js';
@@ -36,6 +36,7 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
+  abandonHandles(client);
   await client.close();
   await cluster[Symbol.asyncDispose]();
 });
@@ -356,7 +357,7 @@ describe('a write whose response is lost', () => {
     // Establish the stream on which sessions are opened before responses are dropped.
     await (await lossy.session()).close();
     const before = sessions();
-    const { answer: opened, zxid: openedAt } = await loseReply(() => lossy.session({ timeoutMs: NEVER_MS }));
+    const { answer: opened, zxid: openedAt } = await loseReply(() => lossy.session({ timeoutMs: 120_000 }));
     expect(opened.id).toBe(openedAt);
     expect(sessions()).toBe(before + 1);
     await opened.create('/lost/owned', null, { mode: 'ephemeral' });

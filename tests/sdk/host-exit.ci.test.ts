@@ -82,6 +82,11 @@ describe.each([
 
   if (protocol !== 'zkl') return;
 
+  it('exits by itself with a handle that is never released, and frees it', async () => {
+    const name = await runAndExit('forgotten');
+    await until(async () => !(await client.exists(`/${name}`))?.numChildren);
+  });
+
   it('loses no write of a burst that was sent before the exit', async () => {
     const name = await runAndExit('burst');
     await until(async () => (await client.exists(`/${name}`))?.numChildren === 40);

@@ -1,6 +1,6 @@
 import { acquireLease, createClient, Lock, releaseLease, withLock, type Client } from '@zkl/client-sdk';
 import { afterAll, describe, expect, it } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
+import { abandonHandles, Cleanup } from '../support/cleanup.js';
 import { startServer } from '../support/cluster.js';
 import { startLateWriter } from '../support/late-write.js';
 
@@ -53,6 +53,8 @@ describe('a write that was given up', () => {
     async 'close()'(client, lock, work) {
       await new Lock(await client.session(), lock).acquire();
       await work();
+      // The close of the session then frees the lock.
+      abandonHandles(client);
       await client.close();
     },
   };

@@ -6,6 +6,7 @@ import { Semaphore } from '@zkl/client-sdk/recipes/semaphore';
 import { setTimeout as delay } from 'node:timers/promises';
 import { seedRange } from '@zkl/dev-tools/seeds';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { abandonHandles } from '../support/cleanup.js';
 import { Cluster } from '../support/cluster.js';
 import { NEVER_MS, until } from '../support/until.js';
 
@@ -25,6 +26,7 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
+  abandonHandles(client);
   await client.close();
   await cluster[Symbol.asyncDispose]();
 });

@@ -7,7 +7,7 @@ import { LeaderElection } from '@zkl/client-sdk/recipes/leader-election';
 import { Lock, type Holding } from '@zkl/client-sdk/recipes/lock';
 import { sample } from '@zkl/dev-tools/sample';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
+import { abandonHandles, Cleanup } from '../support/cleanup.js';
 import { Cluster, startServer } from '../support/cluster.js';
 import { until } from '../support/until.js';
 
@@ -22,6 +22,7 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
+  abandonHandles(client);
   await client.close();
   await cluster[Symbol.asyncDispose]();
 });
@@ -184,6 +185,7 @@ it('requests for turns do not count against the limits on reads', async () => {
   const locks = ['/free-1', '/free-2'].map((path) => new Lock(session, path).acquire());
   expect(count('awaitTurn')).toBe(3);
   await Promise.all([roundTrip(session), ...locks]);
+  await session.close();
 });
 
 it('a lock waiter counts against limits.watchesMax while it waits', { tags: 'slow' }, async () => {

@@ -11,6 +11,7 @@ import { withLock } from '@zkl/client-sdk/recipes/with-lock';
 import { AsyncLocalStorage, createHook } from 'node:async_hooks';
 import { getEventListeners } from 'node:events';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { abandonHandles } from '../support/cleanup.js';
 import { Cluster } from '../support/cluster.js';
 import { until } from '../support/until.js';
 import { failure } from './support.js';
@@ -27,6 +28,7 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
+  abandonHandles(client);
   await client.close();
   await cluster[Symbol.asyncDispose]();
 });

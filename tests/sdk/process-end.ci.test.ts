@@ -2,6 +2,7 @@ import { createClient, type Client } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { abandonHandles } from '../support/cleanup.js';
 import { Cluster } from '../support/cluster.js';
 import { eventually, PATIENCE_MS, until } from '../support/until.js';
 import { startProgram } from './start-program.js';
@@ -18,6 +19,7 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
+  abandonHandles(client);
   await client.close();
   await cluster[Symbol.asyncDispose]();
 });

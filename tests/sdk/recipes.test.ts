@@ -16,6 +16,7 @@ import { ServiceDirectory } from '@zkl/client-sdk/recipes/service-discovery';
 import { connect, type Socket } from 'node:net';
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { abandonHandles } from '../support/cleanup.js';
 import { Cluster } from '../support/cluster.js';
 import { PATIENCE_MS, until } from '../support/until.js';
 import { failure } from './support.js';
@@ -32,6 +33,7 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
+  abandonHandles(client);
   await client.close();
   await cluster[Symbol.asyncDispose]();
 });

@@ -1,6 +1,14 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { drainOf } from '@zkl/client-sdk/internal';
+import { ZklClient } from '../../packages/client-sdk/src/client/zkl-client.js';
+
+/** Lets a client close without waiting for the handles that a test still holds. */
+export function abandonHandles(resource: object): void {
+  // The client of an earlier release has another class, and does not wait.
+  if (resource instanceof ZklClient) drainOf(resource).abandonHandles();
+}
 
 /** Releases what a test has created (servers, directories, clients), in reverse order. */
 export class Cleanup implements AsyncDisposable {
@@ -12,7 +20,10 @@ export class Cleanup implements AsyncDisposable {
 
   /** Registers a resource for disposal, and returns it. */
   use<T extends AsyncDisposable>(resource: T): T {
-    this.add(() => resource[Symbol.asyncDispose]());
+    this.add(() => {
+      abandonHandles(resource);
+      return resource[Symbol.asyncDispose]();
+    });
     return resource;
   }
 

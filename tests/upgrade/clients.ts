@@ -107,6 +107,8 @@ export class Clients {
   async close(): Promise<void> {
     this.#isStopped = true;
     this.#waiting.abort();
+    // A client stays open for a lock that is still held.
+    this.#holding?.release().catch(() => undefined);
     await Promise.all([...this.#clients, this.#watcher].map((client) => client.close()));
     await this.#watching;
   }

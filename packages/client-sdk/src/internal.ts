@@ -9,6 +9,7 @@ export { Operation, type ObservedOperation } from './engine/shared/operation.js'
 export { PATIENTLY } from './recipes/internal/own-znode.js';
 export { REVEAL, type Revealing } from './client/internals.js';
 export { RELEASED } from './recipes/internal/holding.js';
+export { failAs } from './recipes/internal/error-of-call.js';
 export { handOver, takeOver } from './recipes/internal/hand-over.js';
 export { INTERNAL_CALL } from './base/internal-call.js';
 export { errorText, loggableError, redactText } from './base/error-text.js';

@@ -18,6 +18,7 @@ import { LocalQueues, type LocalEntry } from './local-queues.js';
 import {
   acquireOrUndo,
   drainOf,
+  failAs,
   handOver,
   INTERNAL_CALL,
   outsideTasks,
@@ -101,7 +102,7 @@ export class Leases {
         const { token, taken } = await acquireOrUndo(
           drain,
           wait.signal,
-          () => this.#tryTake(batches, ttlOf(durationMs)),
+          () => this.#tryTake(batches, ttlOf(durationMs)).catch(failAs('acquire')),
           undo,
         );
         if (taken === undefined) {
@@ -181,7 +182,7 @@ export class Leases {
     let sent: Promise<number> | undefined;
     const releasing = handOver(this.#client, FOLDER, () => (sent = this.#release(lease)), options);
     const isDelayed = sent === undefined;
-    const count = await releasing;
+    const count = await releasing.catch(failAs('release'));
     // The application released it in time, so an expiry that the wait has caused is no failure.
     return isDelayed && leftMs > 0 && Date.now() >= expiration ? new Set(lease.resources).size : count;
   }
@@ -214,7 +215,7 @@ export class Leases {
       if (ttlMs === oldTtlMs) transaction.set(path, data);
       else transaction.delete(path).create(path, data, { mode: 'ttl', ttlMs });
     }
-    return (await transaction.otherwise().commit(call)).branch === 'then';
+    return (await transaction.otherwise().commit(call).catch(failAs('extend'))).branch === 'then';
   }
 
   /**

@@ -8,6 +8,7 @@ import {
   schedule,
   Schedules,
   withLock,
+  withPartitions,
   type Client,
   type Session,
 } from '@zkl/client-sdk';
@@ -274,14 +275,6 @@ describe.each(TRANSPORTS.slice(0, sample(1, 1, Infinity)))('%s', (transport) => 
       expect(order).toEqual(['term', 'finished', 'closed']);
     });
 
-    it('does not wait for a term that was taken with next()', async () => {
-      const client = fixture.client();
-      const term = (await leaderTerms(client, '/a').next()).value!;
-      await eventually('close', client.close());
-      expect(term.signal.aborted).toBe(true);
-      await leading(fixture.client(), nothing);
-    });
-
     it('keeps extending the lease of a late function', async () => {
       const client = fixture.client({ drainTimeoutMs: 1 });
       const redlock = new Redlock(client, { automaticExtensionThreshold: 59_300 });
@@ -482,17 +475,21 @@ describe.each(TRANSPORTS.slice(0, sample(1, 1, Infinity)))('%s', (transport) => 
       }),
     );
 
-    it('has the timeout of the call, and a shorter one from the server is reported once', async () => {
+    it('has the timeout of the call, and one that the server does not grant is refused', async () => {
       const client = fixture.client();
       const open = vi.spyOn(client, 'session');
       await withLock(client, '/a', nothing, { sessionTimeoutMs: 70_000 });
       await runOnce(client, 'a', 1, nothing, { sessionTimeoutMs: 70_000 });
-      await runOnce(client, 'a', 2, nothing, { sessionTimeoutMs: 600_000 });
-      await client.session({ timeoutMs: 600_000 });
-      const granted = open.mock.settledResults.map(({ value }) => (value as Session).timeoutMs);
-      expect(granted).toEqual([70_000, 120_000, 120_000]);
-      expect(fixture.lines.map(({ event }) => event)).toEqual(['timeout_shortened']);
-      expect(fixture.lines[0]!.message).toMatch(/120000 ms instead of 600000 ms.*timing.maxSessionTimeoutMs/);
+      expect(open.mock.settledResults.map(({ value }) => (value as Session).timeoutMs)).toEqual([70_000]);
+      const tooLong = /BAD_ARGUMENTS.*600000 ms.*at most 120000 ms.*timing.maxSessionTimeoutMs/;
+      const options = { sessionTimeoutMs: 600_000 };
+      await expect(runOnce(client, 'a', 2, nothing, options)).rejects.toThrow(tooLong);
+      await expect(withLock(fixture.client(options), '/a', nothing)).rejects.toThrow(tooLong);
+      await expect(leaderTerms(client, '/a', options).next()).rejects.toThrow(tooLong);
+      await expect(withPartitions(client, '/b', 1, nothing, options)).rejects.toThrow(tooLong);
+      await using job = schedule(client, 'a', { cron: '0 0 1 1 *', ...options }, nothing);
+      await expect(job.ready).rejects.toThrow(tooLong);
+      await expect(client.session({ timeoutMs: 30 })).rejects.toThrow(/at least 500 ms.*timing.minSessionTimeoutMs/);
     });
 
     it('keeps a lock whose watch is refused, and still notices its deletion', { tags: 'slow' }, async () => {

@@ -2,10 +2,10 @@
  * The rule of exclusions, for calls and network faults in a random order:
  *
  * 1. A write that was given up takes effect before the next write of its client or session, and
- *    before every later handover of the client, or never. Only `handover_timed_out` excuses a
- *    handover.
+ *    before every later handover of the client, or never. Only an item or a barrier without a
+ *    session is excused by `handover_timed_out`.
  * 2. A call's `timeoutMs` includes its wait for an exclusion.
- * 3. `close()` loses no handover that waits for an exclusion, however late that is confirmed.
+ * 3. `close()` loses no handover that waits for an exclusion, unless the responses stall.
  */
 import { acquireLease, Barrier, enqueue, Lock, releaseLease, ZklError } from '@zkl/client-sdk';
 import type { Client, HeldLease, Session } from '@zkl/client-sdk';
@@ -15,6 +15,7 @@ import { Redlock } from '@zkl/redlock';
 import { expect, it } from 'vitest';
 import { pathOf } from '../../../packages/redlock/src/lease-znodes.js';
 import { Random } from '../../../packages/testing/src/virtual-time/random.js';
+import { abandonHandles } from '../../support/cleanup.js';
 import { FaultyLinks } from './faulty-links.js';
 import { inVirtualTime, ROUND_TRIP_MS, type Scene } from './virtual-time.js';
 
@@ -36,6 +37,7 @@ interface Call {
 }
 
 interface Handover extends Pick<Call, 'effect' | 'via'> {
+  readonly hasLimit?: boolean;
   make(): Promise<unknown>;
 }
 
@@ -54,8 +56,6 @@ class Program {
   readonly #sessions: Session[] = [];
   /** The handovers that are prepared, in a random order. */
   readonly #prepared: Handover[] = [];
-  /** No reply of a write or a handover can be missing, so a handover waits only for exclusions. */
-  #isSettled = true;
 
   constructor(scene: Scene, random: Random) {
     this.#scene = scene;
@@ -79,11 +79,11 @@ class Program {
       async (name, session) => {
         const via = random.pick([client, session]);
         await enqueue(other, name, '');
-        return { via, effect: `created ${name}/`, make: () => enqueue(via, name, '') };
+        return { via, hasLimit: via === client, effect: `created ${name}/`, make: () => enqueue(via, name, '') };
       },
       async (name) => {
         await new Barrier(other, name).raise();
-        return { via: client, effect: `deleted ${name}`, make: () => new Barrier(client, name).lift() };
+        return { via: client, hasLimit: true, effect: `deleted ${name}`, make: () => new Barrier(client, name).lift() };
       },
       async (name, session) => {
         const held = await new Lock(session, name).acquire();
@@ -128,7 +128,8 @@ class Program {
   handOver(): void {
     const next = this.#prepared.pop();
     if (next === undefined || !this.#isOpen(next.via)) return;
-    const call = { ...next, follows: [...this.writes], warnings: this.#scene.warnings.length, outcome: 'pending' };
+    const warnings = next.hasLimit === true ? this.#scene.warnings.length : undefined;
+    const call = { ...next, follows: [...this.writes], warnings, outcome: 'pending' };
     this.handovers.push(call);
     this.#track(call, next.make());
   }
@@ -138,15 +139,20 @@ class Program {
     while ([...this.writes, ...this.handovers].some(({ outcome }) => outcome === 'pending')) await this.#scene.sleep(5);
     const open = [this.client, ...this.#sessions].filter((via) => this.#isOpen(via));
     await Promise.all(open.map((via) => via.exists('/', { timeoutMs: LIFETIME_MS })));
-    this.#isSettled = true;
   }
 
   async close(): Promise<void> {
     // The close of a client cancels no write that is still pending.
     const follows = this.writes.filter(({ outcome }) => outcome !== 'pending');
-    const warnings = this.#scene.warnings.length;
     for (const via of this.#sessions.filter((session) => this.#isOpen(session)))
-      this.handovers.push({ effect: `deleted /session-${via.id}`, via, follows, warnings, outcome: 'resolved' });
+      this.handovers.push({
+        effect: `deleted /session-${via.id}`,
+        via,
+        follows,
+        warnings: undefined,
+        outcome: 'resolved',
+      });
+    abandonHandles(this.client);
     await this.client.close();
   }
 
@@ -157,12 +163,10 @@ class Program {
   #releaseLease(lease: string): Promise<unknown> {
     const timeoutMs = this.#random.pick([undefined, 300, 2_000]);
     const releasing = releaseLease(this.client, lease, { timeoutMs });
-    // The wait for pending writes has a limit of its own.
-    return this.#isSettled ? this.#within('releaseLease', timeoutMs ?? this.#timeoutMs, releasing) : releasing;
+    return this.#within('releaseLease', timeoutMs ?? this.#timeoutMs, releasing);
   }
 
   #track(call: Call, promise: Promise<unknown>): void {
-    this.#isSettled = false;
     promise.then(
       () => (call.outcome = 'resolved'),
       (error: unknown) => (call.outcome = error),
@@ -209,10 +213,11 @@ async function run(program: Program, scene: Scene, random: Random): Promise<Call
   for (let count = 0; count < 2; count++) await program.giveUpWrite().then(() => program.settle());
   const earlier = program.handovers.length;
   // Without streams, no request is sent before the response to the previous one.
-  if (program.hasStreams && random.chance(0.5)) for (const link of links.open) link.responses.stall(STALL_MS_MAX);
+  const stalls = program.hasStreams && random.chance(0.5);
+  if (stalls) for (const link of links.open) link.responses.stall(STALL_MS_MAX);
   program.handOver();
   await scene.sleep(0.1);
-  const last = program.handovers.slice(earlier);
+  const last = stalls ? [] : program.handovers.slice(earlier);
   await program.close();
   return last.filter(({ outcome }) => !(outcome instanceof ZklError) || outcome.code !== 'TIMEOUT');
 }

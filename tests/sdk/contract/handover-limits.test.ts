@@ -3,7 +3,7 @@ import { Lock, withLock } from '@zkl/client-sdk';
 import { afterAll, afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { Cluster } from '../../support/cluster.js';
 import { eventually, NEVER_MS } from '../../support/until.js';
-import { Fixture } from './fixture.js';
+import { Fixture, withResolvers } from './fixture.js';
 import { connect } from './handover-rules.js';
 import { leased } from './handover-table.js';
 import { nothing, outcomeOf, type Run } from './rules.js';
@@ -18,7 +18,7 @@ afterEach(() => fixture[Symbol.asyncDispose]());
 
 const timeouts = () => fixture.lines.filter(({ event }) => event === 'handover_timed_out');
 
-/** Each wait ends after a quarter of this. */
+/** The wait for watches ends after a quarter of this. */
 const TIMEOUT_MS = 3_000;
 
 describe.each<[string, Run]>([
@@ -28,19 +28,21 @@ describe.each<[string, Run]>([
   // Without a chroot, a lease needs no read on that connection.
   const options = { chroot: '/', timeoutMs: NEVER_MS, sessionTimeoutMs: TIMEOUT_MS };
 
-  it('is released at the bound, which is reported', async () => {
+  it('stays held until the write is confirmed', async () => {
     const { client, stall } = await connect(fixture, 'data', options);
+    const stalled = withResolvers<() => void>();
     const write = (): void => {
-      stall();
+      stalled.resolve(stall());
       void outcomeOf(client.set('/value', 'new'));
     };
-    await eventually(
-      'the release',
-      run(client, () => nothing().then(write)),
-    );
+    const released = run(client, () => nothing().then(write));
+    const resume = await stalled.promise;
     const next = fixture.client(options);
-    expect((await withLock(next, '/a', () => next.get('/value'), { ifAvailable: true }))?.text()).toBe('old');
-    expect(timeouts()).toHaveLength(1);
+    const read = (timeoutMs: number) => withLock(next, '/a', () => next.get('/value'), { timeoutMs });
+    await expect(read(TIMEOUT_MS / 3)).rejects.toMatchObject({ name: 'TimeoutError' });
+    resume();
+    await eventually('the release', released);
+    expect([(await read(NEVER_MS)).text(), timeouts()]).toEqual(['new', []]);
   });
 
   it('is granted at the bound, which is reported', async () => {

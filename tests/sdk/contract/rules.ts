@@ -159,7 +159,7 @@ export function makesCalls(use: Use): Row {
 
 type Acquire = (session: Session) => Promise<{ readonly signal: AbortSignal; release(): Promise<void> }>;
 
-/** A recipe that returns a handle. `enclose` runs a function that may rely on the handle. */
+/** A recipe that returns a handle. `enclose` runs a function that acquires it. */
 export function returnsHandle(acquire: Acquire, enclose: Run): Row {
   const use: Use = async (client) => {
     await using session = await client.session();
@@ -169,21 +169,36 @@ export function returnsHandle(acquire: Acquire, enclose: Run): Row {
     ...makesCalls(use),
     async shutdown(fixture) {
       const [client, observer] = [fixture.client(), fixture.client()];
-      const { signal } = await acquire(await client.session());
-      const closing = client.close();
-      expect(signal.aborted).toBe(true);
+      const held = await acquire(await client.session());
+      const [onClosed, paths] = [vi.fn(), await heldPaths(observer)];
+      const closing = client.close().then(onClosed);
+      expect(held.signal.aborted).toBe(true);
+      await client.put('/saved', '');
+      expect([await heldPaths(observer), onClosed.mock.calls]).toEqual([paths, []]);
+      await held.release();
       await closing;
       await until(async () => (await heldPaths(observer)).length === 0);
     },
     async lateShutdown(fixture) {
       const [client, observer] = [fixture.client({ drainTimeoutMs: 1 }), fixture.client()];
-      const { signal } = await acquire(await client.session());
-      const { finish } = await startBlocked(fixture, enclose, client);
+      const held = await acquire(await client.session());
       await client.close();
-      expect(signal.aborted).toBe(true);
+      expect((await fixture.logged('still_running')).message).toContain('is still held');
+      await client.put('/saved', '');
       expect(await heldPaths(observer)).not.toEqual([]);
-      finish();
+      await held.release();
       await until(async () => (await heldPaths(observer)).length === 0);
+      await expect(client.exists('/')).rejects.toMatchObject({ code: 'CLIENT_CLOSED' });
+    },
+    async closeInside(fixture) {
+      const [client, observer] = [fixture.client(), fixture.client()];
+      await enclose(client, async () => {
+        const held = await acquire(await client.session());
+        await eventually('close', client.close());
+        expect(await heldPaths(observer)).not.toEqual([]);
+        await held.release();
+      });
+      await client.close();
     },
     async callbacks(fixture) {
       const session = await fixture.client().session();

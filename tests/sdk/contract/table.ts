@@ -177,7 +177,7 @@ export const TABLE = {
   },
   group: {
     ...followsZnodes((client) => new Group(client, '/a').follow(), '/a/b'),
-    failures: reports('recipe_failed', '/a/', (client) => new Group(client, '/a').stay(client, '')),
+    failures: reports('recipe_failed', '/a/b', (client) => new Group(client, '/a').stay(client, 'b', {} as never)),
     sessionTimeout: usesClientTimeout((client) => keepBriefly(new Group(client, '/a').stay(client, 'b'))),
   },
   'service-discovery': {

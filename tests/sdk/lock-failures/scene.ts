@@ -5,6 +5,7 @@
 import { ZklError, type Client, type ClientOptions, type Session } from '@zkl/client-sdk';
 import { startTestCluster, type TestCluster } from '@zkl/testing';
 import { afterAll, beforeAll, it, vi } from 'vitest';
+import { abandonHandles } from '../../support/cleanup.js';
 import { onSession } from '../../../packages/testing/src/test-client.js';
 import { resultOf } from '../races/race.js';
 import { Rival, SESSION_TIMEOUT_MS } from '../races/rival.js';
@@ -79,6 +80,7 @@ export function useScenes(): (name: string, test: (scene: Scene) => Promise<unkn
         await withTimers(test({ ...shared, join, path: `/scene-${count++}` }));
       } finally {
         for (const participant of participants) participant.release();
+        for (const { client } of participants) abandonHandles(client);
         await withTimers(Promise.all(participants.map(({ client }) => client.close())));
       }
     });

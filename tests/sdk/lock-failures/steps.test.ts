@@ -158,7 +158,8 @@ describe('a release', () => {
       const held = await new Lock(session, path).acquire();
       if (end === 'deletion') await other.deleteRecursive(path);
       else if (end === 'expiry') await expire(cluster, session);
-      else await (end === 'close of the client' ? client : session).close();
+      else if (end === 'close of the client') await Promise.all([client.close(), held.release()]);
+      else await session.close();
       await settle();
       const logged = (): string[] => warnings.filter((event) => event === 'lock_lost' || event === 'recipe_failed');
       expect(logged()).toHaveLength(losses);

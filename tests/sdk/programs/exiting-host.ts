@@ -3,7 +3,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Counter, createClient, enqueue, Lock, Queue, schedule, withLock } from '@zkl/client-sdk';
 
 const [options, name, work] = process.argv.slice(2) as [string, string, string];
-const client = createClient({ ...(JSON.parse(options) as { endpoints: string[] }), discover: false });
+const drain = work === 'forgotten' && { drainTimeoutMs: 100, logger: false as const };
+const client = createClient({ ...(JSON.parse(options) as { endpoints: string[] }), discover: false, ...drain });
 let makeLastCalls: (() => void) | undefined;
 process.once('SIGTERM', () => {
   makeLastCalls?.();
@@ -32,6 +33,13 @@ if (work === 'job') {
   await new Lock(await client.session(), `/${name}`).acquire();
   withLock(client, `/${name}`, () => undefined).catch(() => undefined);
   while ((await client.exists(`/${name}`))?.numChildren !== 2) await sleep(10);
+  await announce();
+} else if (work === 'forgotten') {
+  // This program never releases its lock, and lets the process exit by itself.
+  process.removeAllListeners('SIGTERM').once('SIGTERM', () => void client.close());
+  const session = await client.session();
+  await new Lock(session, `/${name}`).acquire();
+  await session.watch('/').ready();
   await announce();
 } else if (work === 'burst') {
   // This exit does not close the client. The second timer makes it follow the sending of the calls,

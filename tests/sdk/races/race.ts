@@ -2,6 +2,7 @@
 import { isZklError, type Client, type Session } from '@zkl/client-sdk';
 import { startTestCluster, type TestCluster } from '@zkl/testing';
 import { Random } from '@zkl/testing/virtual-time';
+import { abandonHandles } from '../../support/cleanup.js';
 import { Rival, SESSION_TIMEOUT_MS } from './rival.js';
 import { advance, untilIdle, withClock } from './stopped-clock.js';
 
@@ -60,6 +61,7 @@ export async function startHarness(): Promise<Harness> {
     rivals: { a, b },
     nextSetup: () => ({ a: a.client, b: b.client, sessions, cluster, path: `/race-${runCount++}` }),
     async close() {
+      for (const { client } of [a, b]) abandonHandles(client);
       await Promise.all([a.client.close(), b.client.close()]);
       await cluster.close();
     },

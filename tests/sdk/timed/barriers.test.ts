@@ -160,8 +160,43 @@ it('a replacement enters a running round at once, and the others wait for it', a
   await settle();
   await replacement.enter();
   await expect(slow.leave({ timeoutMs: 10 })).rejects.toMatchObject({ name: 'TimeoutError' });
-  expect([await isPending(leaving), await isPending(slow.leave())]).toEqual([true, false]);
+  expect([await isPending(leaving), await isPending(slow.leave())]).toEqual([true, true]);
   await Promise.all([leaving, replacement.leave()]);
+});
+
+it('a repeated leave waits for the others', async ({ admin }) => {
+  const [fast, slow] = [await participant(admin), await participant(admin)];
+  await Promise.all([fast.enter(), slow.enter()]);
+  await expect(fast.leave({ timeoutMs: 10 })).rejects.toMatchObject({ name: 'TimeoutError' });
+  await slow.leave();
+  const entering = slow.enter();
+  await settle();
+  // The next round, for which the other participant already waits, does not delay it.
+  await fast.leave();
+  await Promise.all([entering, fast.enter()]);
+  await expect(fast.leave({ timeoutMs: 10 })).rejects.toMatchObject({ name: 'TimeoutError' });
+  const again = fast.leave();
+  expect(await isPending(again)).toBe(true);
+  await Promise.all([again, slow.leave()]);
+});
+
+it('a participant that crashes and enters again counts once', async ({ admin, client, cluster }) => {
+  const crashing = client();
+  (await participant(crashing, 3)).enter().catch(() => undefined);
+  const first = (await participant(admin, 3)).enter();
+  await settle();
+  cluster.isolate(crashing);
+  const restarted = (await participant(admin, 3)).enter();
+  expect([await isPending(first), await isPending(restarted)]).toEqual([true, true]);
+  await Promise.all([first, restarted, (await participant(admin, 3)).enter()]);
+});
+
+it('a participant of 0.13 counts without a confirmation', async ({ admin }) => {
+  const first = (await participant(admin, 3)).enter();
+  await settle();
+  await (await admin.session()).create('/round/members/m-', null, { mode: 'ephemeralSequential' });
+  expect(await isPending(first)).toBe(true);
+  await Promise.all([first, (await participant(admin, 3)).enter()]);
 });
 
 it('a group that enters while the previous round is being closed leaves together', async ({ admin, sessions }) => {

@@ -5,6 +5,7 @@
 import type { Client, ClientLogFields, NodeClientOptions, Session, ZklError } from '@zkl/client-sdk';
 import { startTestCluster, type TestCluster, type TestClusterOptions } from '@zkl/testing';
 import { afterAll, beforeAll, it, vi, type TestOptions } from 'vitest';
+import { abandonHandles } from '../../support/cleanup.js';
 import { makeError } from '../../../packages/client-sdk/src/base/api/zkl-error.js';
 import { onSession } from '../../../packages/testing/src/test-client.js';
 import { hashSynchronously, sleep, stopClock, untilIdle } from '../races/stopped-clock.js';
@@ -52,6 +53,7 @@ export class Clients {
   async close(): Promise<void> {
     vi.restoreAllMocks();
     this.cluster.heal();
+    for (const client of this.#clients) abandonHandles(client);
     await Promise.all(this.#clients.map((client) => client.close()));
   }
 }

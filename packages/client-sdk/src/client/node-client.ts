@@ -32,7 +32,8 @@ export class NodeClient extends ZklClient {
 
   /**
    * While a function is running, the sessions are left to expire, because its file writes and
-   * worker threads continue until the process is gone.
+   * worker threads continue until the process is gone. Handles do not count: nothing shows that
+   * their holder still works.
    */
   #onExit(): void {
     for (const each of [this, ...this.sessions]) each[INTERNALS].caller?.handover.onExit();

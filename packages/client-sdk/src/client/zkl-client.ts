@@ -37,8 +37,6 @@ import { INTERNAL_CALL } from '../base/internal-call.js';
  * expire.
  */
 const SESSIONS_CLOSE_MS = 1_000;
-/** How much of that time a handover or a session's close can spend waiting for an exclusion. */
-const EXCLUSION_WAIT_MS = SESSIONS_CLOSE_MS / 2;
 
 /** The {@link Client} for browsers, and the base of that for Node.js. */
 export class ZklClient extends ZklCalls implements Client {
@@ -50,8 +48,6 @@ export class ZklClient extends ZklCalls implements Client {
   protected readonly sessions = new Set<ZklSession>();
   readonly #presence: Presence;
   readonly #historyListeners: Listeners<[HistoryChange]>;
-  /** The requested session timeouts whose shortening was reported. */
-  readonly #shortenedMs = new Set<number>();
   /** The caller that polls the cluster's availability. */
   #asker: Caller | undefined;
   /** The caller that opens sessions. Behind the client's data, they could expire before use. */
@@ -107,7 +103,6 @@ export class ZklClient extends ZklCalls implements Client {
     if (this.#mayOpenSessions) this.sessions.add(session);
     else session.abandon();
     if (this[INTERNALS].drain.isOverdue) session.allowExit();
-    this.#reportShortened(session);
     return session;
   }
 
@@ -135,15 +130,6 @@ export class ZklClient extends ZklCalls implements Client {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
-  }
-
-  #reportShortened({ requestedTimeoutMs, timeoutMs, isShortened }: ZklSession): void {
-    if (!isShortened || this.#shortenedMs.has(requestedTimeoutMs)) return;
-    this.#shortenedMs.add(requestedTimeoutMs);
-    this[INTERNALS].diagnostics.report(
-      { event: 'timeout_shortened' },
-      `The cluster granted a session timeout of ${timeoutMs} ms instead of ${requestedTimeoutMs} ms, so work that blocks for longer loses its lock. Raise timing.maxSessionTimeoutMs on the servers`,
-    );
   }
 
   /** Handles a new cluster UUID. Sessions expire first, because their locks are already lost. */
@@ -183,12 +169,15 @@ export class ZklClient extends ZklCalls implements Client {
   protected async release(): Promise<void> {
     const { delayedWrites } = this.#clusterAccess.activity;
     if (delayedWrites.finished !== undefined || [...this.sessions].some((session) => session.mayHandOver)) {
-      const withinMs = this[INTERNALS].drain.timeoutMs / 2;
-      const writing = this.caller.handover.untilWritten(undefined, { withinMs, bypassesStream: true });
+      const withinMs = Math.max(SESSIONS_CLOSE_MS, this[INTERNALS].drain.timeoutMs / 2);
+      // Closing a session would free its locks ahead of the writes, so it is left to expire.
+      const cancel = (): void => {
+        for (const session of [...this.sessions]) session.abandon();
+        this.caller.end(undefined, true);
+      };
+      const writing = this.caller.handover.untilWritten(undefined, { withinMs, cancel, bypassesStream: true });
       if (writing !== undefined) await writing;
     }
-    for (const via of [this, ...this.sessions])
-      via[INTERNALS].caller?.pipeline.exclusions.limitWaits(EXCLUSION_WAIT_MS);
     if (delayedWrites.finished !== undefined) await this.#finishHandovers(delayedWrites.finished);
     this.caller.end(undefined, true);
     this.#opener?.end(undefined, true);
@@ -196,9 +185,8 @@ export class ZklClient extends ZklCalls implements Client {
     this.#clusterAccess.close();
   }
 
-  /** Sends the handovers that still wait. Otherwise an item or an acknowledgement would be lost. */
+  /** Lets the pending handovers finish. Otherwise an item or an acknowledgement would be lost. */
   async #finishHandovers(finished: Promise<void>): Promise<void> {
-    for (const via of [this, ...this.sessions]) via[INTERNALS].caller?.handover.end();
     const late = withResolvers<void>();
     const timer = setTimeout(late.resolve, SESSIONS_CLOSE_MS);
     await Promise.race([finished, late.promise]);

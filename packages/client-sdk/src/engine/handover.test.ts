@@ -9,8 +9,8 @@ import { WriteOrigins } from './stream/write-origins.js';
 /** A quarter of the session timeout. */
 const LIMIT_MS = 2_500;
 
-async function start() {
-  const { cluster, client, session, events } = await startScriptedSession();
+async function start(options = {}) {
+  const { cluster, client, session, events } = await startScriptedSession(options);
   const { handover, clusterAccess } = session[INTERNALS].caller!;
   const timeouts = (): number => events.filter((event) => event === 'handover_timed_out').length;
   return { cluster, client, session, handover, activity: clusterAccess.activity, timeouts };
@@ -123,8 +123,40 @@ describe('a handover waits', () => {
     expect(handover.untilWatchesCatchUp('/lock')).toBeUndefined();
   });
 
-  it('no longer than its limit, which is reported once for simultaneous waits of one kind', async () => {
-    const { client, handover, activity, timeouts } = await start();
+  it('of a session for as long as a write is pending, also after its probe has timed out', async () => {
+    const { cluster, client, session, handover, timeouts } = await start({ timeoutMs: 120_000 });
+    track(client.delete('/earlier', { timeoutMs: 100_000 }));
+    const wait = track(handover.untilWritten('/lock'));
+    await advance(80_000);
+    expect([wait.status, session.signal.aborted, timeouts()]).toEqual(['pending', false, 0]);
+    cluster.streams.findLast(({ received }) => received.includes('delete /earlier'))!.sendReplies(DELETED);
+    await advance();
+    expect(wait.status).toBe('resolved');
+  });
+
+  it.each(['client', 'session'] as const)('until the close of the %s leaves the session to expire', async (what) => {
+    const { cluster, client, session, handover, activity, timeouts } = await start();
+    activity.compoundWrites.begin();
+    const release = track(handover.delay('/lock', () => session.delete('/lock'), { isRelease: true }));
+    const closing = track(what === 'client' ? client.close() : session.close({ timeoutMs: 2_500 }));
+    await advance(2_600);
+    expect([closing.status, release.status, timeouts()]).toEqual(['resolved', 'SESSION_EXPIRED rejected', 1]);
+    expect(cluster.streams.flatMap(({ received }) => received).filter((call) => /delete|Close/.test(call))).toEqual([]);
+  });
+
+  it('at the close of the client also if its session is reconnecting', async () => {
+    const { cluster, client, activity, timeouts } = await start();
+    activity.compoundWrites.begin();
+    cluster.stream.end();
+    const closing = track(client.close());
+    await advance(2_600);
+    expect([closing.status, timeouts()]).toEqual(['resolved', 1]);
+    expect(cluster.streams.flatMap(({ received }) => received)).not.toContain('sessionClose');
+  });
+
+  it('without a session until its limit, which is reported once for simultaneous waits of one kind', async () => {
+    const { client, activity, timeouts } = await start();
+    const { handover } = client[INTERNALS].caller!;
     activity.compoundWrites.begin();
     trackWatch(client, '/a');
     const waits = ['/a', '/b'].map((path) => track(handover.untilWritten(path)));
@@ -133,7 +165,7 @@ describe('a handover waits', () => {
     await advance(1);
     expect([waits[1]!.status, timeouts()]).toEqual(['resolved', 1]);
     track(handover.untilWritten('/c', { withinMs: 10 }));
-    track(handover.untilWatchesCatchUp('/c', { withinMs: 10 }));
+    track(handover.untilWatchesCatchUp('/c', { withinMs: 10, bypassesStream: true }));
     await advance();
     expect(timeouts()).toBe(3);
   });

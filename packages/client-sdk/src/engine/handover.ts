@@ -2,10 +2,13 @@
  * A client's data and its sessions use separate streams and connections, so a release can overtake
  * a write, and a grant can overtake an event. Every recipe therefore follows one rule: whatever
  * hands work on waits for the writes that its client made before, and whoever receives it waits
- * until its watches show them. Other clients are blocked meanwhile, so both waits have a limit.
+ * until its watches show them. The first wait lasts as long as what is handed over, because a write
+ * that lands after a release is that of a second holder. The second has a limit.
  *
  * A write that was given up has no reply to wait for, so its exclusion precedes the handover.
  */
+import { TIMEOUT_MS_MAX } from './shared/resolve-options.js';
+import { TIMER_MS_MAX } from '../base/signals/join-signals.js';
 import { onAbort } from '../base/signals/on-abort.js';
 import { withResolvers } from '../base/signals/with-resolvers.js';
 import type { ClusterAccess } from './cluster-access.js';
@@ -17,6 +20,7 @@ import type { FunctionRun } from './work/tasks.js';
 /** The part of the class `Caller` that is used here. Importing it would make a cycle. */
 interface Caller {
   readonly clusterAccess: ClusterAccess;
+  readonly hasSession: boolean;
   readonly pipeline: {
     readonly progress: PipelineProgress;
     readonly watchProgress: WatchProgress | undefined;
@@ -29,12 +33,15 @@ interface Caller {
 export interface HandoverOptions {
   /** Ends the wait early, without an error. */
   readonly signal?: AbortSignal | undefined;
-  /** Shortens the limit. */
+  /**
+   * The limit of the wait. By default, a release and a session's handover wait for writes without
+   * one. Other waits end after a quarter of the session timeout.
+   */
   readonly withinMs?: number | undefined;
+  /** Called at that limit. It must keep the handover from being sent. */
+  readonly cancel?: (() => void) | undefined;
   /** The work is not handed over on the caller's stream, so that stream is waited for too. */
   readonly bypassesStream?: boolean | undefined;
-  /** Receives each wait for exclusions of a release that bypasses the stream. */
-  readonly onExcluding?: ((ended: Promise<void>) => void) | undefined;
   /** The function that did the work. The updates that other code has queued are no part of it. */
   readonly origin?: FunctionRun | undefined;
   /** Items do not wait for the writes of recipes, or each would wait for the item before it. */
@@ -45,6 +52,9 @@ export interface HandoverOptions {
 
 const UNCONFIRMED =
   'earlier writes were not confirmed. They may take effect after the next holder has started: await or fence them';
+
+const CANCELLED =
+  'earlier writes were not confirmed. Its locks stay held until they expire: await writes before you close';
 
 interface UnsentWrite {
   readonly isRelease: boolean | undefined;
@@ -101,15 +111,12 @@ export class Handover {
     const ended = excludes ? new AbortController() : undefined;
     if (ended !== undefined) {
       const report = this.#reporter(path, UNCONFIRMED);
-      const exclude = (): Promise<void> => {
-        const excluding = this.#caller.excludeAbandonedWrites(ended.signal, 2 * this.#limitMs, report);
-        if (abandonedWrites.delayHandovers()) options.onExcluding?.(excluding);
-        return excluding;
-      };
-      // A stalled stream can use up the limit, and further writes can be given up meanwhile.
-      parts.push(Promise.all([...parts, exclude()]).then(exclude));
+      const exclude = (): Promise<void> => this.#caller.excludeAbandonedWrites(ended.signal, TIMEOUT_MS_MAX, report);
+      // The writes that it waits for can be given up meanwhile.
+      parts.push(Promise.all(parts).then(exclude));
     }
-    const wait = this.#limit(parts, path, options, UNCONFIRMED);
+    const withinMs = options.withinMs ?? this.#writeLimitMs(options);
+    const wait = this.#limit(parts, path, { ...options, withinMs }, options.cancel ? CANCELLED : UNCONFIRMED);
     // The wait of an item or a function can end before the previous one.
     const last = (this.#lastWait = (isItem || origin ? this.#lastWait?.then(() => wait) : undefined) ?? wait);
     if (recipes === undefined) this.#lastWaitForItems = isItem ? wait : last;
@@ -132,10 +139,10 @@ export class Handover {
    *
    * @param waitedMs - How much of the limit the handover has already used.
    */
-  followAbandonedWrites(path: string | undefined, withinMs = Infinity, waitedMs = 0): void {
+  followAbandonedWrites(path: string | undefined, options: HandoverOptions = {}, waitedMs = 0): void {
     const { exclusions, progress } = this.#caller.pipeline;
     if (!exclusions.areNeeded) return;
-    const leftMs = Math.min(this.#limitMs, withinMs) - waitedMs;
+    const leftMs = this.#writeLimitMs(options) - waitedMs;
     // A wait that has used up the limit was reported.
     const onUnconfirmed = leftMs > 0 ? this.#reporter(path, UNCONFIRMED) : () => undefined;
     exclusions.require({ position: progress.admitted, untilMs: performance.now() + leftMs, onUnconfirmed });
@@ -149,14 +156,14 @@ export class Handover {
     const { compoundWrites, writing } = this.#caller.clusterAccess.activity;
     const wait = this.untilWritten(path, options);
     if (wait === undefined) {
-      if (!options.bypassesStream) this.followAbandonedWrites(path, options.withinMs);
+      if (!options.bypassesStream) this.followAbandonedWrites(path, options);
       return undefined;
     }
     const startMs = performance.now();
     let written: Promise<T> | undefined;
     const send = (): Promise<T> => {
       if (this.#unsent.delete(send) && !options.bypassesStream)
-        this.followAbandonedWrites(path, options.withinMs, performance.now() - startMs);
+        this.followAbandonedWrites(path, options, performance.now() - startMs);
       return (written ??= write());
     };
     // `untilWritten` has just removed the other streams whose writes are all confirmed.
@@ -188,14 +195,20 @@ export class Handover {
   untilWatchesCatchUp(path: string, options: HandoverOptions = {}): Promise<void> | undefined {
     const { clusterAccess, pipeline } = this.#caller;
     if (this.#hasEnded) return undefined;
+    const withinMs = Math.min(this.#limitMs, options.withinMs ?? Infinity);
     const wait = pipeline.watchProgress?.catchUp(clusterAccess.seen.zxid, this.#limitMs, options.bypassesStream);
-    return wait && this.#limit(wait.parts, path, options, wait.problem);
+    return wait && this.#limit(wait.parts, path, { ...options, withinMs }, wait.problem);
   }
 
   /** Ends all waits, because the client or session is ending. */
   end(): void {
     this.#hasEnded = true;
     for (const end of this.#ends) end();
+  }
+
+  /** A session or a lease ends by itself, and nothing else would end the other waits. */
+  #writeLimitMs({ isRelease }: HandoverOptions): number {
+    return isRelease === true || this.#caller.hasSession ? Infinity : this.#limitMs;
   }
 
   #writesOfOtherStreams({ bypassesStream }: HandoverOptions): (Promise<void> | undefined)[] {
@@ -213,7 +226,10 @@ export class Handover {
       if (this.#lastReport !== reportBefore && this.#lastReport?.problem === problem) return;
       this.#lastReport = { problem };
       const what = path === undefined ? 'A release' : `The handover of ${path}`;
-      const message = `${what} continued after ${waitedMs} ms, although the client's ${problem}`;
+      const message =
+        problem === CANCELLED
+          ? `A close gave up after ${waitedMs} ms, because the client's ${problem}`
+          : `${what} continued after ${waitedMs} ms, although the client's ${problem}`;
       const { diagnostics } = this.#caller.clusterAccess.options;
       diagnostics.report({ event: 'handover_timed_out', ...(path && { path }) }, message, problem);
     };
@@ -222,17 +238,19 @@ export class Handover {
   #limit(
     parts: readonly Promise<unknown>[],
     path: string | undefined,
-    { signal, withinMs = Infinity }: HandoverOptions,
+    { signal, withinMs, cancel }: HandoverOptions & { readonly withinMs: number },
     problem: string,
   ): Promise<void> {
-    const limitMs = Math.ceil(Math.max(0, Math.min(this.#limitMs, withinMs)));
+    const limitMs = Math.ceil(Math.max(0, withinMs));
     const { promise, resolve } = withResolvers<void>();
     const end = (): void => resolve();
     const report = this.#reporter(path, problem);
-    const timer = setTimeout(() => {
+    const onLimit = (): void => {
+      cancel?.();
       end();
       report(limitMs);
-    }, limitMs);
+    };
+    const timer = limitMs > TIMER_MS_MAX ? undefined : setTimeout(onLimit, limitMs);
     const stopListening = signal && onAbort(signal, end);
     this.#ends.add(end);
     void Promise.all(parts).then(end);

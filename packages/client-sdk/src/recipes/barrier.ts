@@ -10,6 +10,8 @@ import { SEND_CREATE, type AnyCreate, type Send } from '../base/send-create.js';
 import { INTERNAL_CALL } from '../base/internal-call.js';
 import { afterHandovers, handOver, recipeWrite, takeOver } from './internal/hand-over.js';
 import { checkArguments } from '../base/options/call-arguments.js';
+import { requirePath } from '../base/options/path.js';
+import { failAs } from './internal/error-of-call.js';
 
 export type { AcquireOptions } from './internal/holding.js';
 
@@ -33,8 +35,8 @@ export class Barrier {
   /** @param calls - A client, or a session. */
   constructor(calls: Calls, path: string) {
     checkArguments('new Barrier(calls, path)', undefined, arguments[2]);
+    this.path = requirePath(path);
     this.#calls = calls;
-    this.path = path;
   }
 
   /**
@@ -67,7 +69,7 @@ export class Barrier {
     const lifting = handOver(this.#calls, this.path, remove);
     // It is the application's write, so later handovers wait for it.
     using _ = recipeWrite(this.#calls);
-    return await lifting;
+    return await lifting.catch(failAs('lift'));
   }
 
   async #delete(): Promise<boolean> {

@@ -4,6 +4,7 @@ import type { Calls } from '../client/api/calls.js';
 import type { CallOptions } from '../base/api/call-options.js';
 import { badArguments, wholeNumber } from '../base/options/validate.js';
 import { createClaim } from './internal/create-claim.js';
+import { failAs } from './internal/error-of-call.js';
 
 /** Options of {@link claim}. The deadline `timeoutMs` applies to each request to the cluster. */
 export interface ClaimOptions extends CallOptions {
@@ -54,5 +55,5 @@ export async function claim(calls: Pick<Calls, 'create'>, path: string, options:
     );
   const { keepMs, data = null, ...call } = copyOptions(options);
   const ttlMs = wholeNumber('keepMs', keepMs, 1, TTL_MS_MAX, 1);
-  return (await createClaim(calls, path, data, ttlMs, call)).created;
+  return (await createClaim(calls, path, data, ttlMs, call).catch(failAs('claim'))).created;
 }

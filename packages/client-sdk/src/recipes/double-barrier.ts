@@ -4,47 +4,61 @@ import type { WatchEvent } from '../base/api/watch.js';
 import { Contender } from './lock-queue/contender.js';
 import type { AcquireOptions } from './internal/holding.js';
 import { giveBack, PATIENTLY, type OwnZnode } from './internal/own-znode.js';
-import { countContenders, readFront } from './lock-queue/queue-front.js';
+import { contenderOf } from './lock-queue/places.js';
+import { readFront } from './lock-queue/queue-front.js';
 import { limitOf, reasonOf, untilAborted, untilEvent } from './internal/until-aborted.js';
 import { INTERNAL_CALL } from '../base/internal-call.js';
 import { handOver, takeOver } from './internal/hand-over.js';
+import { requirePath } from '../base/options/path.js';
+import { badArguments, show } from '../base/options/validate.js';
 import { checkArguments } from '../base/options/call-arguments.js';
 import { MEMBERS, OPEN } from './double-barrier/layout.js';
+import { failAs } from './internal/error-of-call.js';
 
 export type { AcquireOptions } from './internal/holding.js';
+
+/** The name prefix of the participants that confirm that they are alive: see `#tryOpen`. */
+const PREFIX = 'member-';
+
+/** The part of a participant in a round that has begun. */
+interface Round {
+  readonly own: Contender;
+  /** The `open` znode, whose creation started the round. */
+  readonly open: OwnZnode;
+  /** A zxid before this participant first tried to leave. The next round cannot begin earlier. */
+  memberZxid?: bigint;
+}
 
 /**
  * A double barrier: a fixed number of participants start together and finish together.
  *
- * Guarantees: `enter` resolves only after `size` calls of it are registered. A participant's first
- * `leave` resolves only after every participant has called it or has lost its session. A single
- * write releases all participants from `enter`.
+ * Guarantees: `enter` resolves only after `size` calls of it have been waiting together, so a
+ * participant that crashes and enters again counts once. `leave` resolves only after every
+ * participant has called it or has lost its session. A single write releases all from `enter`.
  *
  * Not guaranteed: that the barrier opens if a participant dies before it opens. Another participant
  * must then take its place. The path can be reused only after some call of `leave` has resolved.
  * Until then the round stays open for participants that restart, even if all have died, and `enter`
  * resolves at once. Give a round that must start afresh a new path.
  *
- * Participants have no identity: one that crashes and enters again counts twice until its old
- * session expires, so the barrier can open too early. A repeated `leave`, such as after a timeout,
- * resolves at once, even while others still work. After a `leave` has failed in an outage, the
- * others may wait until this participant's session ends, so close that session.
+ * After a `leave` has failed, the others may still wait for this participant. Call it again, or
+ * close the session.
  */
 export class DoubleBarrier {
   readonly path: string;
   readonly size: number;
   readonly #session: Session;
-  #own: Contender | undefined;
-  /** The `open` znode, whose creation started the current round. */
-  #open: OwnZnode | undefined;
+  #round: Round | undefined;
 
   /**
    * @param size - The number of participants, at least 1. All participants must use the same value.
    */
   constructor(session: Session, path: string, size: number) {
     checkArguments('new DoubleBarrier(session, path, size)', undefined, arguments[3]);
+    this.path = requirePath(path);
+    if (!Number.isInteger(size) || size < 1)
+      throw badArguments(`Invalid size: ${show(size)}`, 'Pass an integer greater than 0');
     this.#session = session;
-    this.path = path;
     this.size = size;
   }
 
@@ -54,13 +68,13 @@ export class DoubleBarrier {
     using limit = limitOf('enter', this.path, options, this.#session, 'event');
     const { signal } = limit;
     const join = (): Promise<Contender> =>
-      Contender.join(this.#session, { folder: this.#members, prefix: 'm-' }, signal);
+      Contender.join(this.#session, { call: 'enter', folder: this.#members, prefix: PREFIX }, signal);
     const own = await handOver(this.#session, this.path, join, { signal });
     using either = joinSignals([signal, this.#session.signal]);
     try {
-      this.#open = { path: this.path + OPEN, czxid: await this.#untilOpen(own.czxid, either.signal) };
+      const open = { path: this.path + OPEN, czxid: await this.#untilOpen(own, either.signal) };
       await takeOver(this.#session, this.path, { signal });
-      this.#own = own;
+      this.#round = { own, open };
     } catch (error) {
       own.leave().catch(() => undefined);
       throw reasonOf(error, signal, this.#session.signal);
@@ -73,22 +87,23 @@ export class DoubleBarrier {
     using limit = limitOf('leave', this.path, options, this.#session, 'event');
     const { signal } = limit;
     using either = joinSignals([signal, this.#session.signal]);
-    const own = this.#own;
-    if (own === undefined) return;
-    this.#own = undefined;
+    const round = this.#round;
+    if (round === undefined) return;
     try {
       const options = { ...INTERNAL_CALL, scope: 'children', types: ['deleted'], signal: either.signal } as const;
       const watch = this.#session.watch(this.#members, options);
       using _ = { [dispose]: () => watch.close() };
-      const memberZxid = await watch.ready(PATIENTLY);
-      const isOver = (): Promise<boolean> => this.#isRoundOver(memberZxid, either.signal);
-      const leaving = handOver(this.#session, this.path, () => own.leave());
+      const readyZxid = await watch.ready(PATIENTLY);
+      round.memberZxid ??= readyZxid;
+      const isOver = (): Promise<boolean> => this.#isRoundOver(round, either.signal);
+      const leaving = handOver(this.#session, this.path, () => round.own.leave());
       await untilAborted(leaving, either.signal);
       if (!(await isOver())) await untilEvent(watch, isOver, signal, this.#session.signal);
       // Close the barrier for the next round. Every participant tries, and one succeeds. The delete
       // is conditional on the czxid, because the next round may already have opened it again.
-      if (this.#open !== undefined) await untilAborted(giveBack(this.#session, this.#open), either.signal);
+      await untilAborted(giveBack(this.#session, round.open), either.signal);
       await takeOver(this.#session, this.path, { signal });
+      if (this.#round === round) this.#round = undefined;
     } catch (error) {
       throw reasonOf(error, signal, this.#session.signal);
     }
@@ -101,39 +116,63 @@ export class DoubleBarrier {
   /**
    * A faster participant may already have entered the next round, where it waits for this one. It
    * has deleted this round's `open` znode before, which distinguishes it from a late participant.
-   *
-   * @param memberZxid - A zxid before this participant left. The next round cannot begin earlier.
    */
-  async #isRoundOver(memberZxid: bigint, signal: AbortSignal): Promise<boolean> {
+  async #isRoundOver({ open, memberZxid = 0n }: Round, signal: AbortSignal): Promise<boolean> {
     const call = { ...PATIENTLY, signal };
     const { first } = await readFront(this.#session, this.#members, call);
     if (first === undefined) return true;
-    const open = this.#open;
-    if (open === undefined || first.stat.czxid <= memberZxid) return false;
+    if (first.stat.czxid <= memberZxid) return false;
     return (await this.#session.exists(open.path, call))?.czxid !== open.czxid;
   }
 
-  /**
-   * Waits for the `open` znode, which the last participant to arrive creates. Resolves with its
-   * czxid.
-   */
-  async #untilOpen(from: bigint, signal: AbortSignal): Promise<bigint> {
-    const open = this.path + OPEN;
-    const call = { ...PATIENTLY, signal };
-    const { stat } = await this.#session.get(this.#members, call);
-    if (
-      stat.numChildren >= this.size &&
-      (await untilAborted(countContenders(this.#session, this.#members), signal)) >= this.size
-    )
-      return (await this.#session.create(open, null, { ...call, ifAbsent: true })).stat.czxid;
-    const there = await this.#session.exists(open, call);
-    if (there !== undefined) return there.czxid;
-    let czxid = 0n;
-    const isOpen = (event: WatchEvent): boolean => {
-      czxid = event.type === 'reset' ? (event.nodes[0]?.stat.czxid ?? 0n) : event.zxid;
-      return czxid > 0n;
+  /** Waits for the `open` znode, and resolves with its czxid. */
+  async #untilOpen(own: Contender, signal: AbortSignal): Promise<bigint> {
+    let { czxid, seenZxid } = await this.#tryOpen(own, signal);
+    if (czxid !== undefined) return czxid;
+    const isOpen = async (event: WatchEvent): Promise<boolean> => {
+      if (event.type === 'created' && event.path === this.path + OPEN) czxid = event.zxid;
+      else if (event.type === 'reset' || event.zxid > seenZxid)
+        ({ czxid, seenZxid } = await this.#tryOpen(own, signal));
+      return czxid !== undefined;
     };
-    await untilEvent(this.#session.watch(open, { ...INTERNAL_CALL, types: ['created'], from, signal }), isOpen, signal);
-    return czxid;
+    const types = ['created', 'deleted'] as const;
+    const watch = this.#session.watch(this.path, {
+      ...INTERNAL_CALL,
+      scope: 'subtree',
+      types,
+      from: own.czxid,
+      signal,
+    });
+    await untilEvent(watch, isOpen, signal);
+    return czxid!;
+  }
+
+  /**
+   * The entry of a crashed participant stays until its session expires, so counting entries could
+   * open the barrier too early. Once there are enough, each participant therefore confirms the
+   * latest change of the members by setting its entry, and the last to do so creates `open`. A
+   * process that crashed before its successor joined cannot have confirmed that change.
+   *
+   * @returns The czxid of `open` if that exists, and the zxid of the change that was handled.
+   */
+  async #tryOpen(own: Contender, signal: AbortSignal): Promise<{ czxid: bigint | undefined; seenZxid: bigint }> {
+    const [session, call] = [this.#session, { ...PATIENTLY, signal }];
+    const open = this.path + OPEN;
+    const [{ stat }, there] = await Promise.all([session.get(this.#members, call), session.exists(open, call)]);
+    const { pzxid: seenZxid, cversion } = stat;
+    if (there !== undefined || stat.numChildren < this.size) return { czxid: there?.czxid, seenZxid };
+    if (seenZxid !== own.czxid) {
+      const confirming = session.transaction().when(this.#members, { cversion }).when(own.path, { czxid: own.czxid });
+      await confirming.set(own.path, null).otherwise().commit(call).catch(failAs('enter'));
+    }
+    let count = 0;
+    for await (const child of session.children(this.#members, { ...call, withStat: true })) {
+      const prefix = contenderOf(child)?.prefix;
+      const { czxid, mzxid } = child.stat!;
+      // Participants of 0.13 have another prefix, and confirm nothing.
+      if (prefix !== undefined && czxid <= seenZxid && (mzxid >= seenZxid || prefix !== PREFIX)) count += 1;
+    }
+    if (count < this.size) return { czxid: undefined, seenZxid };
+    return { czxid: (await session.create(open, null, { ...call, ifAbsent: true })).stat.czxid, seenZxid };
   }
 }

@@ -10,6 +10,8 @@ import { internalsOf } from './internal/internals-of.js';
 import { compoundWrite } from '../client/compound-write.js';
 import { checkArguments } from '../base/options/call-arguments.js';
 import { TOKEN } from './fencing/layout.js';
+import { requirePath } from '../base/options/path.js';
+import { failAs } from './internal/error-of-call.js';
 
 /** The error for a stale fencing token: `BAD_VERSION`, because a later holder has been seen. */
 function staleError(token: bigint, highest: bigint, path?: string): ZklError {
@@ -87,7 +89,7 @@ export async function fencedSet(calls: Calls, path: string, data: DataInput, tok
   // `calls` may be a wrapper of the client.
   await compoundWrite({ [INTERNALS]: internalsOf(calls) }, () =>
     withToken(calls, path, requireToken(token), (transaction) => transaction.set(path, data)),
-  );
+  ).catch(failAs('fencedSet'));
 }
 
 /** The data and the stat of a znode. */
@@ -103,7 +105,9 @@ export type FencedValue = Pick<GetResult, 'data' | 'stat' | 'text'>;
  */
 export async function fencedGet(calls: Calls, path: string, token: bigint): Promise<FencedValue> {
   checkArguments('fencedGet(calls, path, token)', undefined, arguments[3]);
-  const result = await withToken(calls, path, requireToken(token), (transaction) => transaction.get(path));
+  const result = await withToken(calls, path, requireToken(token), (transaction) => transaction.get(path)).catch(
+    failAs('fencedGet'),
+  );
   if (result?.kind !== 'got') throw new Error(`The server did not return the data of ${path}`);
   const { data, stat } = result;
   return { data, stat, text: () => decodeText(data) };
@@ -116,7 +120,7 @@ async function withToken(
   token: bigint,
   addStep: (transaction: Transaction) => Transaction,
 ): Promise<StepResult | undefined> {
-  const tokenPath = path + TOKEN;
+  const tokenPath = requirePath(path) + TOKEN;
   for (;;) {
     const { answers, zxid } = await calls.multiRead([{ get: tokenPath }]);
     const [found] = answers;

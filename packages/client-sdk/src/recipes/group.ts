@@ -8,6 +8,8 @@ import { PersistentEphemeral } from './persistent-ephemeral.js';
 import type { Client } from '../client/api/client.js';
 import { isZklError } from '../base/api/zkl-error.js';
 import { checkArguments } from '../base/options/call-arguments.js';
+import { requirePath } from '../base/options/path.js';
+import { failAs } from './internal/error-of-call.js';
 
 /** A member of a group. */
 export interface Member {
@@ -46,8 +48,8 @@ export class Group {
   /** @param calls - A client, or a session. */
   constructor(calls: Calls, path: string) {
     checkArguments('new Group(calls, path)', undefined, arguments[2]);
+    this.path = requirePath(path);
     this.#calls = calls;
-    this.path = path;
   }
 
   /**
@@ -59,7 +61,7 @@ export class Group {
     checkArguments('join(session, name, data)', undefined, arguments[3]);
     const path = `${this.path}/${name}`;
     using _ = recipeWrite(session);
-    await withFolder(session, path, () => session.create(path, data, { mode: 'ephemeral' }));
+    await withFolder(session, path, () => session.create(path, data, { mode: 'ephemeral' })).catch(failAs('join'));
   }
 
   /**

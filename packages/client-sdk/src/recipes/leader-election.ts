@@ -10,7 +10,7 @@ import type { Session } from '../client/api/session.js';
 import type { AcquireOptions, Holding, SessionHolding } from './internal/holding.js';
 import { diagnosticsOf, drainOf } from './internal/internals-of.js';
 import { isPassing, pause, retryPause } from './internal/lasting.js';
-import { Lock } from './lock.js';
+import { untilFirst } from './lock-queue/contender.js';
 import { PATIENTLY } from './internal/own-znode.js';
 import { readFront, type Entry } from './lock-queue/queue-front.js';
 import { untilAborted } from './internal/until-aborted.js';
@@ -83,23 +83,21 @@ export interface LeaderTermsOptions extends LeaderElectionOptions {
 export class LeaderElection {
   readonly path: string;
   readonly #session: Session;
-  readonly #lock: Lock;
+  readonly #data: string | undefined;
 
   constructor(session: Session, path: string, options: LeaderElectionOptions = {}) {
     checkArguments('new LeaderElection(session, path, options)', options, arguments[3]);
+    this.path = requirePath(path);
     onlyKnown('LeaderElection', options, ['data']);
     this.#session = session;
-    this.path = path;
-    this.#lock = new Lock(session, path, { data: options.data });
-    // The console tells an election from a lock by this.
-    this.#lock.parentData = ELECTION_DATA;
+    this.#data = options.data;
   }
 
   /** Joins the election, and waits until this candidate is the leader. */
   async lead(options: AcquireOptions = {}): Promise<Holding> {
     checkArguments('lead(options)', options, arguments[1]);
     checkCallOptions('lead', options, []);
-    return this.#lock.acquire(options);
+    return (await untilLeading('lead', this.#session, this.path, this.#data, options)).asHandle(this.path);
   }
 
   /** Resolves with the current leader, or with undefined if there is no candidate. */
@@ -123,6 +121,18 @@ export class LeaderElection {
       if (!isAborted(options.signal) && this.#session.state !== 'closed') throw error;
     }
   }
+}
+
+async function untilLeading(
+  call: string,
+  session: Session,
+  path: string,
+  data: string | undefined,
+  options: AcquireOptions,
+): Promise<SessionHolding> {
+  // The console tells an election from a lock by the parent's data.
+  const queue = { call, folder: path, folderData: ELECTION_DATA, prefix: 'lock-', data };
+  return (await untilFirst(session, queue, options)).hold();
 }
 
 /** Yields the queue entry of the current leader, and then that of each new one. */
@@ -191,18 +201,18 @@ async function* terms(
     if (onLeader !== undefined)
       void reportLeaders(session, path, diagnosticsOf(session).guard('onLeader', onLeader, path));
     try {
-      const election = new LeaderElection(session, path, { data });
       while (!session.signal.aborted) {
-        const term = (await election.lead({ signal: stop })) as SessionHolding;
+        const term = await untilLeading('leaderTerms', session, path, data, { signal: stop });
         const work = new Work(drainOf(session), { name: `The term of ${path}`, path }, term);
         const release = (): Promise<void> => term.release();
         const finishBody = startBody(work);
+        if (finishBody === undefined) term.asHandle(path);
         try {
           yield work.argument({ token: term.token, release, [Symbol.asyncDispose]: release });
         } finally {
           // If the loop was left, the close of the session waits for this release.
           term.release().catch(() => undefined);
-          finishBody();
+          finishBody?.();
         }
         await untilAborted(term.release(), stop);
       }

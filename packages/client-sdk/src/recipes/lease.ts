@@ -11,7 +11,8 @@ import { decodeText } from '../engine/codec/data.js';
 import { requireTimeout, TIMEOUT_MS_MAX } from '../engine/shared/resolve-options.js';
 import { withResolvers } from '../base/signals/with-resolvers.js';
 import { drainOf, internalsOf } from './internal/internals-of.js';
-import { ReleaseTimeout } from './lease/release-timeout.js';
+import { closedError } from '../engine/work/drain.js';
+import { limitRelease } from './lease/release-timeout.js';
 import { untilAborted } from './internal/until-aborted.js';
 import { handOver, takeOver } from './internal/hand-over.js';
 
@@ -188,25 +189,27 @@ export async function renewLease(client: Client, lease: string, options: CallOpt
 
 /**
  * Releases a lease's lock. If the lease has ended, this does nothing, also to a later holder. It
- * first waits for the client's earlier writes, for at most a quarter of its `sessionTimeoutMs`, or
- * this call's `timeoutMs`.
- *
- * The wait for a write that was given up counts against the call's timeout. If the call times out
- * after such a wait, its outcome is `unknown`, and the client continues with the release.
+ * first waits for the client's earlier writes, which counts against the call's timeout. If the call
+ * times out, its outcome is `unknown`, and the client continues with the release.
  */
 export async function releaseLease(client: Client, lease: string, options: CallOptions = {}): Promise<void> {
   checkArguments('releaseLease(client, lease, options)', options, arguments[3]);
   checkLease('releaseLease', lease, options);
   const caller = callerOf(client);
-  const timeout = new ReleaseTimeout(caller, options);
-  const wait = { signal: options.signal, withinMs: options.timeoutMs, bypassesStream: true, isRelease: true };
+  const timeoutMs = requireTimeout('timeoutMs', options.timeoutMs, caller.clusterAccess.options.timeoutMs);
+  let isSent = false;
   const send = (): Promise<void> => {
-    timeout.onSent();
-    return sendRelease(caller, lease, options);
+    isSent = true;
+    // The end of the client also ends the wait, whether or not the writes are confirmed.
+    return caller.pipeline.hasEnded ? Promise.reject(closedError()) : sendRelease(caller, lease, options);
   };
-  const releasing = handOver(client, undefined, send, { ...wait, onExcluding: timeout.onExcluding });
+  const releasing = handOver(client, undefined, send, {
+    signal: options.signal,
+    bypassesStream: true,
+    isRelease: true,
+  });
   drainOf(client).stayOpenFor(releasing);
-  await timeout.limit(releasing);
+  await (isSent ? releasing : limitRelease(caller, releasing, timeoutMs));
 }
 
 async function sendRelease({ clusterAccess }: Caller, lease: string, options: CallOptions): Promise<void> {

@@ -13,6 +13,7 @@ import type { Session } from '../client/api/session.js';
 import { holdIfFree, untilFirst, type QueueTerms } from './lock-queue/contender.js';
 import { withSignal } from '../engine/work/work.js';
 import type { AcquireOptions, Holding, SessionHolding } from './internal/holding.js';
+import { requirePath } from '../base/options/path.js';
 
 export type { AcquireOptions, Holding } from './internal/holding.js';
 
@@ -41,9 +42,7 @@ export interface LockOptions {
  * deletes the holder's znode, or a proxy cuts the connection of a session with
  * `endsWithConnection`, the next holder can start before the `signal` is aborted.
  *
- * `client.close()` does not wait for the holder of this lock: it is freed at once, and the next
- * holder can start while this one is still saving its work. `withLock` keeps its lock until its
- * function has returned.
+ * `client.close()` aborts the holder's `signal`, and waits for the release.
  *
  * @example
  * ```ts
@@ -60,8 +59,6 @@ export interface LockOptions {
  */
 export class Lock {
   readonly path: string;
-  /** @internal Marks the parent znode of a recipe that is built on a lock. */
-  parentData: string | undefined;
   readonly #session: Session;
   readonly #options: LockOptions;
   /** For a re-entrant lock: the real holding, and the number of unreleased acquisitions. */
@@ -70,9 +67,9 @@ export class Lock {
   /** @param path - The parent znode of the queue entries. It is created on demand. */
   constructor(session: Session, path: string, options: LockOptions = {}) {
     checkArguments('new Lock(session, path, options)', options, arguments[3]);
+    this.path = requirePath(path);
     onlyKnown('Lock', options, ['reentrant', 'data']);
     this.#session = session;
-    this.path = path;
     this.#options = options;
   }
 
@@ -128,7 +125,6 @@ export class Lock {
   }
 
   get #terms(): QueueTerms {
-    const holder = this.parentData === undefined ? 'handle' : undefined;
-    return { folder: this.path, folderData: this.parentData, prefix: 'lock-', data: this.#options.data, holder };
+    return { folder: this.path, prefix: 'lock-', data: this.#options.data, holder: 'handle' };
   }
 }

@@ -4,6 +4,7 @@ import type { AcquireOptions, Holding } from './internal/holding.js';
 import { Lock } from './lock.js';
 import { limitOf } from './internal/until-aborted.js';
 import { checkArguments } from '../base/options/call-arguments.js';
+import { requirePath } from '../base/options/path.js';
 
 export type { AcquireOptions, Holding } from './internal/holding.js';
 
@@ -32,7 +33,7 @@ export class MultiLock {
   constructor(session: Session, paths: Iterable<string>) {
     checkArguments('new MultiLock(session, paths)', undefined, arguments[2]);
     this.#session = session;
-    this.paths = [...new Set(paths)].sort();
+    this.paths = [...new Set(paths)].map((path) => requirePath(path)).sort();
   }
 
   async acquire(options: AcquireOptions = {}): Promise<MultiHolding> {

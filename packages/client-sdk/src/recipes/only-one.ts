@@ -9,6 +9,8 @@ import { checkArguments, checkCallOptions } from '../base/options/call-arguments
 import { reasonOf } from './internal/until-aborted.js';
 import { removeOwn } from './internal/own-znode.js';
 import { drainOf } from './internal/internals-of.js';
+import { requirePath } from '../base/options/path.js';
+import { errorOfCall } from './internal/error-of-call.js';
 
 /** Options of {@link onlyOne}. */
 export interface OnlyOneOptions {
@@ -83,7 +85,7 @@ export function onlyOne<This, A extends unknown[], T>(
   if (typeof fn !== 'function')
     throw badArguments(`Invalid function for the job ${show(name)}: ${show(fn)}`, 'Pass a function');
   const { quietMs, path = '/only-one', timeoutMs, signal } = options;
-  const turns = new Turns(calls, `${path}/${name}`, wholeNumber('quietMs', quietMs, 1, TTL_MS_MAX, 1));
+  const turns = new Turns(calls, requirePath(`${path}/${name}`), wholeNumber('quietMs', quietMs, 1, TTL_MS_MAX, 1));
   const drain = drainOf(calls);
   const task = { name: `The job ${name}`, path: `${path}/${name}` };
   const takeTurn = async (): Promise<bigint | undefined> => {
@@ -94,7 +96,7 @@ export function onlyOne<This, A extends unknown[], T>(
   };
   return async function (...args) {
     const turn = await takeTurn().catch((error: unknown) => {
-      throw reasonOf(error, signal);
+      throw errorOfCall('onlyOne', reasonOf(error, signal));
     });
     return turn === undefined ? undefined : new Work(drain, task).run(() => fn.apply(this, args));
   };

@@ -13,6 +13,8 @@ import { closedError } from '../engine/work/drain.js';
 import { INTERNAL_CALL } from '../base/internal-call.js';
 import { requireData } from '../engine/codec/data.js';
 import { checkArguments } from '../base/options/call-arguments.js';
+import { requirePath } from '../base/options/path.js';
+import { errorOfCall } from './internal/error-of-call.js';
 
 /**
  * An ephemeral znode that is recreated with a new session whenever its session expires, so that it
@@ -52,8 +54,8 @@ export class PersistentEphemeral implements AsyncDisposable {
    */
   constructor(client: Pick<Client, 'session'>, path: string, data = '', timeoutMs?: number) {
     checkArguments('new PersistentEphemeral(client, path, data, timeoutMs)', undefined, arguments[4]);
+    this.path = requirePath(path);
     this.#client = client;
-    this.path = path;
     this.#data = data;
     this.#timeoutMs = timeoutMs;
     this.ready = this.#made.promise;
@@ -76,7 +78,7 @@ export class PersistentEphemeral implements AsyncDisposable {
     try {
       await this.#session.transaction().when(own.path, { czxid: own.czxid }).set(own.path, data).otherwise().commit();
     } catch (error) {
-      if (!isZklError(error, 'SESSION_EXPIRED')) throw error;
+      if (!isZklError(error, 'SESSION_EXPIRED')) throw errorOfCall('set', error);
     }
   }
 
@@ -104,7 +106,7 @@ export class PersistentEphemeral implements AsyncDisposable {
         return this.#made.reject(closedError());
       } catch (error) {
         const hasEnded = signal.aborted || isZklError(error, 'ABORTED') || isZklError(error, 'SESSION_EXPIRED');
-        if (!hasEnded && !isPassing(error)) this.#fail(error);
+        if (!hasEnded && !isPassing(error)) this.#fail(errorOfCall('PersistentEphemeral', error));
         await (!hasEnded && isPassing(error) ? pauseAfter(error) : pause(signal));
       }
     }
@@ -146,8 +148,9 @@ export class PersistentEphemeral implements AsyncDisposable {
       // `set` was called while the create was in flight.
       if (data !== this.#data) await this.set(this.#data);
     } catch (error) {
-      if (!isZklError(error, 'NO_NODE')) throw error;
-      await ensureFolder(session, this.path.slice(0, this.path.lastIndexOf('/')));
+      const parent = this.path.slice(0, this.path.lastIndexOf('/'));
+      if (!isZklError(error, 'NO_NODE') || parent === '') throw error;
+      await ensureFolder(session, parent);
       await this.#make(session);
     }
   }

@@ -20,6 +20,8 @@ import { IMPLICIT_CONTAINER } from '../base/implicit-container.js';
 import { INTERNAL_CALL } from '../base/internal-call.js';
 import { handOver, recipeWrite, takeOver } from './internal/hand-over.js';
 import { checkArguments, refuseArguments } from '../base/options/call-arguments.js';
+import { requirePath } from '../base/options/path.js';
+import { failAs } from './internal/error-of-call.js';
 
 export type { AcquireOptions, Holding } from './internal/holding.js';
 
@@ -67,13 +69,14 @@ interface FailedClaim {
 /** Appends an item to a queue. Needs no session. Resolves when the item is stored durably. */
 export async function enqueue(calls: Calls, path: string, data: DataInput): Promise<void> {
   checkArguments('enqueue(calls, path, data)', undefined, arguments[3]);
+  requirePath(path);
   requireData(data, path);
   // The caller may reuse its buffer during the wait.
   const copy = data instanceof Uint8Array ? Uint8Array.prototype.slice.call(data) : data;
   const prefix = path + ITEM_PREFIX;
   const create = (): Promise<unknown> => calls.create(prefix, copy, { sequential: true });
   using _ = recipeWrite(calls);
-  await handOver(calls, path, () => withFolder(calls, prefix, create), { isItem: true });
+  await handOver(calls, path, () => withFolder(calls, prefix, create), { isItem: true }).catch(failAs('enqueue'));
 }
 
 /**
@@ -96,8 +99,8 @@ export class Queue {
 
   constructor(session: Session, path: string) {
     checkArguments('new Queue(session, path)', undefined, arguments[2]);
+    this.path = requirePath(path);
     this.#session = session;
-    this.path = path;
   }
 
   put(data: DataInput): Promise<void> {
@@ -111,7 +114,7 @@ export class Queue {
     const { signal } = limit;
     // Consumers queue for a lock, and only its holder watches the items. A new item therefore wakes
     // one consumer.
-    const first = await holdForRecipe(this.#session, `${this.path}/takers`, signal);
+    const first = await holdForRecipe(this.#session, `${this.path}/takers`, signal, 'take');
     using either = joinSignals([signal, this.#session.signal]);
     const taking = this.#next(either.signal);
     try {
@@ -246,7 +249,7 @@ class ClaimedItem extends SignalCarrier implements QueueItem {
     this.token = claim.czxid;
     this.data = data;
     const follow = (callback: OnLoss) => new Removal(session, claim, claim.czxid).tell(callback);
-    this.#holding = new SessionHolding(session, claim.czxid, () => this.#putBack(), follow);
+    this.#holding = new SessionHolding(session, claim.czxid, () => this.#putBack(), follow).asHandle(item);
   }
 
   text(): string {
@@ -256,7 +259,9 @@ class ClaimedItem extends SignalCarrier implements QueueItem {
   async acknowledge(): Promise<void> {
     const { path, czxid } = this.#claim;
     const acknowledging = this.#session.transaction().when(path, { czxid }).delete(path).delete(this.#item);
-    const { branch } = await handOver(this.#session, this.#item, () => acknowledging.otherwise().commit(PATIENTLY));
+    const { branch } = await handOver(this.#session, this.#item, () =>
+      acknowledging.otherwise().commit(PATIENTLY),
+    ).catch(failAs('acknowledge'));
     if (branch === 'else') throw lostClaimError(path);
     this.#acknowledged = true;
     await this.#holding.release();

@@ -2,6 +2,7 @@ import type { Session } from '../client/api/session.js';
 import { holdIfFree, untilFirst, type QueueTerms } from './lock-queue/contender.js';
 import type { AcquireOptions, Holding } from './internal/holding.js';
 import { checkArguments, checkTryArguments } from '../base/options/call-arguments.js';
+import { requirePath } from '../base/options/path.js';
 
 export type { AcquireOptions, Holding } from './internal/holding.js';
 
@@ -17,10 +18,6 @@ const WRITE = 'write-';
  *
  * Not guaranteed: the same as for `Lock`. The lock is not re-entrant, and a read lock cannot be
  * upgraded to a write lock.
- *
- * `client.close()` does not wait for the holder of this lock: it is freed at once, and the next
- * holder can start while this one is still saving its work. `withLock` keeps its lock until its
- * function has returned.
  */
 export class ReadWriteLock {
   readonly path: string;
@@ -28,8 +25,8 @@ export class ReadWriteLock {
 
   constructor(session: Session, path: string) {
     checkArguments('new ReadWriteLock(session, path)', undefined, arguments[2]);
+    this.path = requirePath(path);
     this.#session = session;
-    this.path = path;
   }
 
   /** Acquires a read lock: waits until no writer is ahead in the queue. */

@@ -13,6 +13,8 @@ import { DONE } from './run-once/layout.js';
 import { Work } from '../engine/work/work.js';
 import { drainOf } from './internal/internals-of.js';
 import { handOver, takeOver } from './internal/hand-over.js';
+import { requirePath } from '../base/options/path.js';
+import { failAs } from './internal/error-of-call.js';
 
 export type { Holding } from './internal/holding.js';
 
@@ -86,8 +88,13 @@ export async function runOnce<T>(
     throw badArguments('runOnce cannot change the timeout of a session', 'Pass the client, or omit sessionTimeoutMs');
   checkName('key', key);
   checkName('slot', typeof slot === 'number' && Number.isFinite(slot) ? String(slot) : slot);
-  const done = `${path}/${key}${DONE}/${slot}`;
-  const terms = { folder: `${path}/${key}/running-${slot}`, prefix: 'lock-', holder: 'function' } as const;
+  const done = requirePath(`${path}/${key}${DONE}/${slot}`);
+  const terms = {
+    call: 'runOnce',
+    folder: `${path}/${key}/running-${slot}`,
+    prefix: 'lock-',
+    holder: 'function',
+  } as const;
   const use = 'session' in via ? new SessionUse(via, { sessionTimeoutMs }) : undefined;
   try {
     const turn = await waitForTurn(use ?? (via as Session), terms, done, acquire);
@@ -180,6 +187,6 @@ async function record(session: Session, { path, czxid }: OwnZnode, done: string,
   const { branch } = await withFolder(session, done, () => {
     const recording = session.transaction().when(path, { czxid });
     return recording.create(done, String(czxid), { mode: 'ttl', ttlMs }).otherwise().commit(PATIENTLY);
-  });
+  }).catch(failAs('runOnce'));
   if (branch === 'else') throw lostError(path);
 }

@@ -10,6 +10,7 @@ import { limitOf, reasonOf, untilAborted } from './internal/until-aborted.js';
 import { INTERNAL_CALL } from '../base/internal-call.js';
 import { takeOver } from './internal/hand-over.js';
 import { checkArguments } from '../base/options/call-arguments.js';
+import { requirePath } from '../base/options/path.js';
 
 export type { AcquireOptions, Holding } from './internal/holding.js';
 
@@ -22,10 +23,6 @@ export type { AcquireOptions, Holding } from './internal/holding.js';
  * Not guaranteed: the same as for `Lock`. Fencing tokens increase in the order in which permits
  * were granted, but a resource that accepts several holders at once cannot simply reject all tokens
  * below the highest.
- *
- * `client.close()` does not wait for the holder of a permit: it is freed at once, and the next
- * holder can start while this one is still saving its work. `withLock` keeps its lock until its
- * function has returned.
  */
 export class Semaphore {
   readonly path: string;
@@ -35,10 +32,10 @@ export class Semaphore {
   /** @param permits - At least 1. All clients that use the path must pass the same number. */
   constructor(session: Session, path: string, permits: number) {
     checkArguments('new Semaphore(session, path, permits)', undefined, arguments[3]);
+    this.path = requirePath(path);
     if (!Number.isInteger(permits) || permits < 1)
       throw badArguments(`Invalid permits: ${permits}`, 'Pass an integer greater than 0');
     this.#session = session;
-    this.path = path;
     this.permits = permits;
   }
 

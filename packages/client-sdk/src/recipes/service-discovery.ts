@@ -8,6 +8,7 @@ import { Listeners } from '../engine/shared/listeners.js';
 import type { MirrorNode } from '../base/api/mirror.js';
 import { checkArguments } from '../base/options/call-arguments.js';
 import { draftJson } from '../client/typed-znode/dropped-collections.js';
+import { requirePath } from '../base/options/path.js';
 
 /** An instance of a service. */
 export interface Instance<T> {
@@ -63,8 +64,8 @@ export class ServiceDirectory<T> {
   /** @param schema - Validates the values that instances announce. Default: no validation. */
   constructor(client: Client, path: string, schema?: StandardSchema<T>) {
     checkArguments('new ServiceDirectory(client, path, schema)', undefined, arguments[3]);
+    this.path = requirePath(path);
     this.#client = client;
-    this.path = path;
     this.#codec = schema === undefined ? jsonCodec<T>() : toCodec(schema);
     this.#schema = schema;
   }

@@ -164,7 +164,7 @@ async function acquire(
 ): Promise<SessionHolding | undefined> {
   using limit = limitOf('withLock', path, options, use);
   const { signal } = limit;
-  const terms = { folder: path, prefix: 'lock-', data, holder: 'function' } as const;
+  const terms = { call: 'withLock', folder: path, prefix: 'lock-', data, holder: 'function' } as const;
   return await use.retry(signal, async (session) => {
     const held = ifAvailable
       ? await holdIfFree(session, terms, signal)

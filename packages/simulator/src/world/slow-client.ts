@@ -63,7 +63,7 @@ function* runScene(scenario: ScenarioContext, slot: number, scene: Scene): Event
   const value = new Uint8Array(scene.valueBytes);
   for (let bytes = 0; bytes < scene.backlogMs * scene.bytesPerMs; bytes += value.length) {
     if (scene.backlog === 'events') yield* run(scenario, healthy, () => healthy.client.set(data, value));
-    else start(slow, () => calls.set(data, value, { timeoutMs: 2 * scene.backlogMs }));
+    else start(slow, () => calls.set(data, value, { timeoutMs: writeTimeoutMs(scene) }));
   }
   yield* scenario.runFor(scenario.random.between(1, scenario.settings.sessionTimeoutMs));
   // What a dead client has written still arrives, as it does from the buffers of a proxy.
@@ -77,7 +77,10 @@ function* expectProgress(scenario: ScenarioContext, healthy: WorldClient, lock: 
   const violate = (what: string): void =>
     scenario.violate('slow-client-blocks-nobody', `${healthy.name} ${what}, beside ${JSON.stringify(scene)}`);
   const nowMs = (): number => healthy.process.monotonicMs();
-  const handoverMsMax = HANDOVER_TIMEOUTS_MAX * scenario.settings.sessionTimeoutMs;
+  // A release follows the client's earlier writes, which last at most as long as their timeout.
+  const followsWrites = scene.role === 'releases' && scene.owner === 'client' && scene.backlog === 'writes';
+  const handoverMsMax =
+    HANDOVER_TIMEOUTS_MAX * scenario.settings.sessionTimeoutMs + (followsWrites ? writeTimeoutMs(scene) : 0);
   const deadlineMs = nowMs() + handoverMsMax;
   const holdings: unknown[] = [];
   start(healthy, async () => holdings.push(await lock.acquire()));
@@ -89,6 +92,10 @@ function* expectProgress(scenario: ScenarioContext, healthy: WorldClient, lock: 
     yield* scenario.runFor(STEP_MS);
   }
   scenario.count(`slow client ${scene.role}`);
+}
+
+function writeTimeoutMs({ backlogMs }: Scene): number {
+  return 2 * backlogMs;
 }
 
 async function open(client: WorldClient): Promise<Session> {

@@ -21,16 +21,13 @@ export interface ClientLogFields {
    * - `invalid_data`: a service instance or an assignment of partitions is invalid, and is ignored.
    * - `recipe_failed`: a znode cannot be announced or released, a job cannot be scheduled, a mirror
    *   or a view has stopped, or the watch for `onLeader` failed.
-   * - `handover_timed_out`: a release stopped waiting for the client's writes, or a new holder for
-   *   its watches.
+   * - `handover_timed_out`: a close or a handover stopped waiting for the client's writes, or a new
+   *   holder for its watches.
    * - `still_running`: a function has not returned one session timeout after its signal was
-   *   aborted, or `drainTimeoutMs` after `close()`; or a job has returned, but its success is not
-   *   recorded by then.
+   *   aborted, or `drainTimeoutMs` after `close()`; or by then a handle is not released, or a job
+   *   has returned but its success is not recorded.
    * - `job_failed`: an attempt of a scheduled job has failed, or was cancelled.
    * - `clock_skew`: a schedule found this machine's clock over a minute away from the leader's.
-   * - `suspicious_argument`: a session timeout looks like seconds; once.
-   * - `timeout_shortened`: the servers granted a shorter session timeout than was requested; once
-   *   for each value.
    * - `waits_for_itself`: for `timeoutMs`, this process has run an election, a worker or an
    *   announcement twice, or waited for a lock that it holds. After a hot reload, close the old
    *   module's client.
@@ -90,7 +87,7 @@ export interface ClientOptions {
    */
   readonly sessionTimeoutMs?: number | undefined;
   /**
-   * How long {@link Client.close} waits for running functions, terms and partition handlers, in
+   * How long {@link Client.close} waits for running functions and for the release of handles, in
    * milliseconds: 0 to 3,600,000. Default: 5,000.
    */
   readonly drainTimeoutMs?: number | undefined;

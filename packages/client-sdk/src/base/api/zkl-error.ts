@@ -44,6 +44,8 @@ export type ErrorVariant = 'default' | 'parent' | 'grant' | 'depth' | 'clearText
 /** What an error was made from. */
 export interface ErrorParts extends ZklErrorInit {
   readonly variant?: ErrorVariant | undefined;
+  /** For a step of a transaction: the message without the step's number. */
+  readonly refusal?: string | undefined;
 }
 
 /**

@@ -32,6 +32,7 @@ describe('a connection string', () => {
       diagnostics: expect.objectContaining({ hasLogger: false }) as unknown,
       drain: expect.objectContaining({ timeoutMs: 5_000 }) as unknown,
       sessionTimeoutMs: 10_000,
+      hasSessionTimeout: false,
       timeoutMs: 10_000,
       attemptTimeoutMs: 2_000,
       server: undefined,

@@ -2,7 +2,7 @@ import { waitTimeout } from '../api/zkl-error.js';
 import { onAbort } from './on-abort.js';
 
 /** The longest delay that `setTimeout` supports. Longer timeouts use a chain of timers. */
-const TIMER_MS_MAX = 2_147_483_647;
+export const TIMER_MS_MAX = 2_147_483_647;
 
 /**
  * In browsers without `Symbol.dispose`, compiled `using` statements look for this registered

@@ -152,7 +152,8 @@ export interface Client extends Calls, AsyncDisposable {
   /**
    * Opens a session, which can own ephemeral znodes: see {@link Session}.
    *
-   * @throws {@link ZklError} `TOO_MANY_SESSIONS`, and the common errors.
+   * @throws {@link ZklError} `BAD_ARGUMENTS` for a timeout that the cluster does not grant,
+   *   `TOO_MANY_SESSIONS`, and the common errors.
    */
   session(options?: SessionOptions): Promise<Session>;
 
@@ -164,9 +165,10 @@ export interface Client extends Calls, AsyncDisposable {
   connect(options?: ConnectOptions): Promise<ServerInfo>;
   /**
    * Closes the client. It aborts the signals of all recipes, waits up to `drainTimeoutMs` for their
-   * running functions, terms and partition handlers, and only then releases their locks. Calls work
-   * until then. A function that runs longer keeps its lock until it returns or the process exits.
-   * Inside such a function, `close` waits only for the others (except in browsers).
+   * running functions, terms and partition handlers, and only then releases their locks. It waits
+   * likewise for the release of each acquired lock, permit, leadership and queue item. Calls work
+   * until then. Work that takes longer keeps its lock until it ends or the process exits. Inside a
+   * function, `close` waits only for the other work (except in browsers).
    *
    * Afterwards, pending and later calls reject with `CLIENT_CLOSED`. Writes that were already sent
    * may still be applied, so first await those whose outcome matters. It can be called repeatedly.

@@ -5,9 +5,9 @@ import type { CallOptions } from '../../base/api/call-options.js';
 export interface SessionOptions extends CallOptions {
   /**
    * The session timeout in milliseconds: 1 to 86,400,000. Default: the client's `sessionTimeoutMs`.
-   * The session expires if the cluster receives no heartbeat for this long. The server clamps the
-   * value to its own range (500 to 120,000 by default). Unlike in other calls, `timeoutMs` is not
-   * the call's deadline.
+   * The session expires if the cluster receives no heartbeat for this long. A value outside the
+   * servers' range (500 to 120,000 by default) is refused with `BAD_ARGUMENTS`. Unlike in other
+   * calls, `timeoutMs` is not the call's deadline.
    */
   readonly timeoutMs?: number | undefined;
   /**
@@ -86,8 +86,8 @@ export interface Session extends Calls, AsyncDisposable {
   readonly remainingMs: number;
   /**
    * Closes the session. Its ephemeral znodes are deleted immediately, all at one zxid. If the
-   * cluster cannot be reached, they are deleted when the session times out. Closing a closed
-   * session has no effect.
+   * cluster cannot be reached, or does not confirm the client's earlier writes in time, they are
+   * deleted when the session times out. Closing a closed session has no effect.
    */
   close(options?: CallOptions): Promise<void>;
 }

@@ -151,11 +151,12 @@ export class TransactionBuilder implements Transaction {
       const { code, path } = step;
       const { kind = 'step' } = steps[index] ?? {};
       const address = `server ${result.serverId}`;
-      const text = refusalText(code, path, { told: '', command: `${kind} step`, address });
+      const text = refusalText(code, path, { told: '', command: `${kind} step`, address, root: this.#caller.root });
       throw makeError({
         ...text,
         code,
         message: `${text.message}: step ${index + 1} of the transaction (${kind}) failed, so no step was applied`,
+        refusal: text.message,
         outcome: 'rejected',
         retryable: ERROR_CODES[code].retryable,
         path,

@@ -82,8 +82,9 @@ export class DeferredClose {
     // Unlike a call, the poll lets the process exit during the outage.
     const cluster = await pollMembers(this.#caller.clusterAccess);
     if (cluster !== 'available') return cluster === 'refused' ? 'done' : 'retry';
-    // The limit is a quarter of this. Writes thus get as long as the session would have lasted.
-    await new Handover(this.#caller, 4 * this.#sessionTimeoutMs).untilWritten(undefined);
+    // Writes get as long as the session would have lasted.
+    const withinMs = this.#sessionTimeoutMs;
+    await new Handover(this.#caller, withinMs).untilWritten(undefined, { withinMs });
     const { closing } = this.#caller.clusterAccess.options.drain;
     // The session would expire anyway, so an exclusion that fails changes nothing.
     await this.#caller.excludeAbandonedWrites(closing, this.#sessionTimeoutMs, () => undefined);

@@ -2,15 +2,17 @@ import { SESSION_TIMEOUT_MS_MAX, type Reply } from '@zkl/wire';
 import { GarbledReply } from '../../engine/cluster/question.js';
 import { checkCallOptions } from '../../base/options/call-arguments.js';
 import type { Caller } from '../../engine/caller.js';
-import { flag, wholeNumber } from '../../base/options/validate.js';
+import { badArguments, flag, wholeNumber } from '../../base/options/validate.js';
 import type { SessionOptions } from '../api/session.js';
 import { SteadyClock } from './steady-clock.js';
 import { ZklSession } from './zkl-session.js';
 import { INTERNAL_CALL } from '../../base/internal-call.js';
 
 const SECRET_BYTES = 32;
-/** A session timeout up to this, which the servers had to raise, was probably meant in seconds. */
-const SUSPICIOUS_TIMEOUT_MS = 120;
+/** A server with a policy rounds session timeouts by up to this much. */
+const ROUNDING_MS = 2;
+/** How long a refusal waits for the close of its session, which otherwise expires. */
+const CLOSE_MS = 1_000;
 
 /**
  * Implements {@link Client.session}. The client generates the session's secret, and sends it only
@@ -23,7 +25,7 @@ export async function openSession(
 ): Promise<ZklSession> {
   checkCallOptions('session', options, ['endsWithConnection']);
   const endsWithConnection = flag('endsWithConnection', options.endsWithConnection, false);
-  const { sessionTimeoutMs } = opener.clusterAccess.options;
+  const { sessionTimeoutMs, hasSessionTimeout } = opener.clusterAccess.options;
   const timeoutMs = wholeNumber('timeoutMs', options.timeoutMs, 1, SESSION_TIMEOUT_MS_MAX, sessionTimeoutMs);
   const secret = globalThis.crypto.getRandomValues(new Uint8Array(SECRET_BYTES));
   const secretHash = new Uint8Array(await globalThis.crypto.subtle.digest('SHA-256', secret));
@@ -35,15 +37,10 @@ export async function openSession(
     ...INTERNAL_CALL,
     signal: options.signal,
   });
-  if (timeoutMs <= SUSPICIOUS_TIMEOUT_MS && opened.timeoutMs > timeoutMs + 1) {
-    const what = `A session timeout of ${timeoutMs} ms was raised to ${opened.timeoutMs} ms: pass milliseconds, not seconds`;
-    opener.clusterAccess.options.diagnostics.reportSuspicious('timeout', what);
-  }
   const session = new ZklSession(opener.clusterAccess, {
     id: opened.session,
     secret,
     timeoutMs: opened.timeoutMs,
-    requestedTimeoutMs: timeoutMs,
     clock,
     sentAtMs,
     endsWithConnection,
@@ -51,7 +48,16 @@ export async function openSession(
   });
   const { streaming } = opener.clusterAccess;
   session.streams = streaming && new streaming.ClientStreams(session, opener);
-  return session;
+  // Without a timeout of the application, nothing relies on the default.
+  const isChosen = hasSessionTimeout || options.timeoutMs !== undefined;
+  if (!isChosen || Math.abs(opened.timeoutMs - timeoutMs) <= ROUNDING_MS) return session;
+  await session.close({ ...INTERNAL_CALL, timeoutMs: CLOSE_MS });
+  throw badArguments(
+    `The cluster does not grant a session timeout of ${timeoutMs} ms`,
+    opened.timeoutMs < timeoutMs
+      ? `Ask for at most ${opened.timeoutMs} ms, or raise timing.maxSessionTimeoutMs on the servers`
+      : `Ask for at least ${opened.timeoutMs} ms, or lower timing.minSessionTimeoutMs on the servers`,
+  );
 }
 
 function toOpened(reply: Reply): Extract<Reply, { kind: 'sessionOpened' }> {

@@ -17,14 +17,22 @@ const pauseProcess = (ms: number): void => void vi.setSystemTime(Date.now() + ms
 
 describe('opening a session', () => {
   it.each([
-    [120, 1_000, ['suspicious_argument']],
-    [121, 1_000, []],
-    [119, 120, []],
-    [1_001, 1_000, []],
-    [1_002, 1_000, ['timeout_shortened']],
-  ])('for %i ms that is granted for %i ms reports %j', async (timeoutMs, grantedMs, expected) => {
-    const { events } = await startScriptedSession({ timeoutMs }, grantedMs);
-    expect(events).toEqual(expected);
+    [undefined, 1_000],
+    [undefined, 60_000],
+    [1_001, 1_000],
+  ])('for %s ms accepts %i ms', async (timeoutMs, grantedMs) => {
+    const { session, events } = await startScriptedSession({ timeoutMs }, grantedMs);
+    expect([session.timeoutMs, events]).toEqual([grantedMs, []]);
+  });
+
+  it.each([997, 1_003])('for %i ms refuses 1000 ms, and closes that session', async (timeoutMs) => {
+    const { cluster, client } = startScripted();
+    const opening = track(client.session({ timeoutMs }));
+    await cluster.opened;
+    await cluster.reply({ kind: 'sessionOpened', zxid: ZXID, session: ZXID, timeoutMs: 1_000 });
+    await advance(1_000);
+    expect(opening.status).toBe('BAD_ARGUMENTS rejected');
+    expect(cluster.streams.flatMap(({ received }) => received)).toContain('sessionClose');
   });
 
   it('fails if the reply is of another kind', async () => {
@@ -133,7 +141,7 @@ describe('a session', () => {
     expect(session.mayHandOver).toBe(!isIdle);
     cluster.pause();
     await cluster.cut();
-    expect(session.mayHandOver).toBe(false);
+    expect(session.mayHandOver).toBe(!isIdle);
     cluster.stream.sendGoodbye('SESSION_EXPIRED');
     await advance();
     expect(events).toEqual(expected);

@@ -17,7 +17,6 @@ import { isZklError, makeError, type ZklError } from '../../base/api/zkl-error.j
 import type { CallOptions } from '../../base/api/call-options.js';
 import type { HistoryChange } from '../../engine/cluster/cluster-uuids.js';
 import { requireTimeout } from '../../engine/shared/resolve-options.js';
-import { WAIT_SHARE_MAX } from '../../engine/stream/exclusions.js';
 import { keepAliveOf } from '../../engine/stream/keep-alive-request.js';
 import type { PipelineSession } from '../../engine/stream/pipeline-session.js';
 import { createInternals, INTERNALS, type Internals, type SessionInternals } from '../internals.js';
@@ -53,8 +52,6 @@ export interface ZklSessionInit {
   readonly id: SessionId;
   readonly secret: Uint8Array;
   readonly timeoutMs: number;
-  /** Default: the granted `timeoutMs`. */
-  readonly requestedTimeoutMs?: number;
   readonly clock: SteadyClock;
   /** When the request that opened the session was sent, on `clock`. */
   readonly sentAtMs: number;
@@ -66,7 +63,6 @@ export interface ZklSessionInit {
 export class ZklSession extends ZklCalls implements Session, SessionInternals {
   readonly id: bigint;
   readonly timeoutMs: number;
-  readonly requestedTimeoutMs: number;
   readonly [INTERNALS]: Internals;
   readonly deferredClose: DeferredClose;
   streams: ClientStreams | undefined;
@@ -98,7 +94,6 @@ export class ZklSession extends ZklCalls implements Session, SessionInternals {
     this.#hold.set(true);
     this.id = toBigint(init.id);
     this.timeoutMs = init.timeoutMs;
-    this.requestedTimeoutMs = init.requestedTimeoutMs ?? init.timeoutMs;
     this.#onEnd = init.onEnd;
     this.#clock = init.clock;
     this.#expiry = new ExpiryClock(init.timeoutMs, init.sentAtMs);
@@ -114,9 +109,9 @@ export class ZklSession extends ZklCalls implements Session, SessionInternals {
     return this.caller.pipeline.awaitTurn();
   }
 
-  /** Whether closing the session now could give a lock to another client. */
+  /** Whether closing the session could give a lock to another client. */
   get mayHandOver(): boolean {
-    return !this.#isIdle && this.caller.pipeline.isOpen;
+    return !this.#isIdle;
   }
 
   setIdle(isIdle: boolean): void {
@@ -128,11 +123,6 @@ export class ZklSession extends ZklCalls implements Session, SessionInternals {
   /** For a closing client that has stopped waiting for its functions. */
   allowExit(): void {
     this.#hold.set(false);
-  }
-
-  /** A server with a policy rounds timeouts down to even numbers, which does not count. */
-  get isShortened(): boolean {
-    return this.timeoutMs < this.requestedTimeoutMs - 1;
   }
 
   refresh(): Promise<void> | undefined {
@@ -187,13 +177,13 @@ export class ZklSession extends ZklCalls implements Session, SessionInternals {
     // Abort the signal first: once the cluster closes the session, others can take its locks.
     this.#finish('closed', this.#error('SESSION_EXPIRED', 'was closed'));
     try {
-      const close = (): Promise<void> => {
-        // The timeout of the close would drop the handovers that wait for an exclusion before it.
-        const closeMs = requireTimeout('timeoutMs', options?.timeoutMs, timeoutMs);
-        this.caller.pipeline.exclusions.limitWaits(closeMs * WAIT_SHARE_MAX);
-        return this.#close({ ...INTERNAL_CALL, timeoutMs, ...options });
+      const close = (): Promise<void> => this.#close({ ...INTERNAL_CALL, timeoutMs, ...options });
+      const cancel = (): void => {
+        this.#release();
+        this.deferredClose.onGivenUp();
       };
-      const wait = { signal: options?.signal, withinMs: options?.timeoutMs, isRelease: true };
+      const withinMs = requireTimeout('timeoutMs', options?.timeoutMs, timeoutMs);
+      const wait = { signal: options?.signal, withinMs, cancel, isRelease: true };
       const { handover } = this.caller;
       const isInternal = isInternalCall({ ...options });
       if (isInternal) handover.followAbandonedWrites(undefined);
@@ -327,8 +317,7 @@ export class ZklSession extends ZklCalls implements Session, SessionInternals {
     this.#noteBlocked();
     const blocked = this.#blocked;
     if (blocked === undefined || this.#clock.nowMs() - blocked.untilMs > this.timeoutMs) return '';
-    const option = this.isShortened ? 'timing.maxSessionTimeoutMs on the servers' : 'sessionTimeoutMs';
-    return `. The event loop was blocked, or the process paused, for at least ${blocked.forMs} ms: split synchronous work, or raise ${option}`;
+    return `. The event loop was blocked, or the process paused, for at least ${blocked.forMs} ms: split synchronous work, or raise sessionTimeoutMs`;
   }
 
   #onExpiryTimer(): void {

@@ -34,7 +34,6 @@ export class Diagnostics {
   readonly #logger: LogWriter | undefined;
   /** The recent default warnings, oldest first, with their times. */
   readonly #warnedAtMs = new Map<string, number>();
-  readonly #suspicions = new Set<string>();
   readonly #defaultWarning: DefaultWarning | undefined;
   /** The streams that are needed and not served, each with the time of its first failure. */
   readonly #failing = new Map<object, number>();
@@ -78,13 +77,6 @@ export class Diagnostics {
   report(fields: ClientLogFields, what: string, key = what): void {
     if (this.hasLogger) this.log(fields, what);
     else this.#warnOnce(fields.event, key, what, fields.err);
-  }
-
-  /** Reports a permitted value that is probably a mistake, once for each `key`, a constant. */
-  reportSuspicious(key: string, what: string): void {
-    if (this.#suspicions.has(key)) return;
-    this.#suspicions.add(key);
-    this.report({ event: 'suspicious_argument' }, what);
   }
 
   /** Reports a switch to unrelated data, given the old and the new cluster UUID. */

@@ -39,6 +39,8 @@ export interface ResolvedOptions {
   readonly timeoutMs: number;
   readonly attemptTimeoutMs: number;
   readonly sessionTimeoutMs: number;
+  /** The application has set `sessionTimeoutMs`. */
+  readonly hasSessionTimeout: boolean;
   readonly server: number | undefined;
   readonly discover: boolean;
   readonly leaderAfterCalls: number;
@@ -141,6 +143,7 @@ export function resolveOptions(input: unknown, surroundings: ClientSurroundings)
     timeoutMs,
     attemptTimeoutMs: wholeNumber('attemptTimeoutMs', options.attemptTimeoutMs, 10, TIMEOUT_MS_MAX, 2_000),
     sessionTimeoutMs: wholeNumber('sessionTimeoutMs', options.sessionTimeoutMs, 1, SESSION_TIMEOUT_MS_MAX, 10_000),
+    hasSessionTimeout: options.sessionTimeoutMs !== undefined,
     server,
     discover,
     leaderAfterCalls: wholeNumber('leaderAfterCalls', options.leaderAfterCalls, 0, 1_000_000, busyCalls),

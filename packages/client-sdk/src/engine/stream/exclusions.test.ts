@@ -237,7 +237,7 @@ describe('a handover in a session, after its client has given up a write', () =>
     expect(stream.writeIds).toContainEqual(secondId);
   });
 
-  it('follows the later exclusion of the same id after an outage, which replaces the earlier one', async () => {
+  it('follows the later exclusion of the same id after an outage', async () => {
     const scene = await startSession();
     const { cluster, stream, release } = scene;
     release();
@@ -248,8 +248,10 @@ describe('a handover in a session, after its client has given up a write', () =>
     await advance(1_500);
     stream.end();
     await advance();
-    expect(cluster.stream.received[0]).toBe(EXCLUSION);
-    expect(cluster.stream.writeIds[0]).toEqual(secondId);
+    expect(cluster.stream.received).toEqual([EXCLUSION]);
+    await cluster.reply(EXCLUDED);
+    expect(cluster.stream.received.slice(-2)).toEqual(['delete /lock', EXCLUSION]);
+    expect(cluster.stream.writeIds.at(-1)).toEqual(secondId);
   });
 
   it.each([
@@ -306,39 +308,24 @@ describe('a handover in a session, after its client has given up a write', () =>
     expect([stream.received, events]).toEqual([[EXCLUSION, 'delete /lock', 'delete /lock'], []]);
   });
 
-  it.each([
-    ['the limit of its wait', { withinMs: 400 }, 10_000],
-    ['a quarter of its timeout', {}, 1_600],
-  ])('continues with a warning at %s', async (_, options, timeoutMs) => {
-    const { session, stream, events } = await startSession();
-    track(handOver(session, '/lock', () => session.delete('/lock', { timeoutMs }), options));
-    await advance(350);
-    expect(stream.received).toEqual([EXCLUSION]);
-    await advance(100);
-    expect([stream.received, events]).toEqual([[EXCLUSION, 'delete /lock'], ['handover_timed_out']]);
-  });
-
-  it('does not keep a closing client from sending the close of its session', async () => {
-    const { client, session, stream } = await startSession();
-    track(handOver(session, '/lock', () => session.delete('/lock', INTERNAL_CALL)));
-    track(client.close());
-    await advance(900);
-    expect(stream.received).toEqual([EXCLUSION, 'delete /lock', 'sessionClose']);
+  it('waits beyond a quarter of the session timeout, and of its own', async () => {
+    const { cluster, session, events } = await startSession();
+    track(handOver(session, '/lock', () => session.delete('/lock', { timeoutMs: 4_000 })));
+    await advance(3_000);
+    expect(cluster.streams.flatMap(({ received }) => received)).not.toContain('delete /lock');
+    expect(events).not.toContain('handover_timed_out');
   });
 
   it.each([
-    ['its session', 400, ({ session }: Scene) => session.close({ timeoutMs: 1_600 })],
-    ['its client', 500, ({ client }: Scene) => client.close()],
-  ])('is sent before the close of %s would drop it, after %i ms', async (_, waitMs, close) => {
+    ['its session', ({ session }: Scene) => session.close({ timeoutMs: 1_000 })],
+    ['its client', ({ client }: Scene) => client.close()],
+  ])('is dropped by the close of %s, if the exclusion is not confirmed', async (_, close) => {
     const scene = await startSession();
-    const { session, stream } = scene;
-    track(handOver(session, '/lock', () => session.delete('/lock', INTERNAL_CALL)));
+    scene.release();
     await advance();
-    track(close(scene));
-    await advance(waitMs - 50);
-    expect(stream.received).toEqual([EXCLUSION]);
-    await advance(100);
-    expect(stream.received.filter((call) => call !== EXCLUSION)).toEqual(['delete /lock', 'sessionClose']);
+    const closing = track(close(scene));
+    await advance(2_500);
+    expect([closing.status, scene.stream.received]).toEqual(['resolved', [EXCLUSION]]);
   });
 
   it.each([true, false])('follows that of a session that has ended only on the client: %s', async (isAborted) => {
@@ -377,8 +364,8 @@ describe('a handover in a session, after its client has given up a write', () =>
     await advance(2_600);
     track(session.delete('/later'));
     await advance();
-    const { received } = cluster.streams.find((stream) => stream.received.includes('delete /later'))!;
-    expect(received).toEqual([...(isExcluded ? [] : [EXCLUSION]), 'delete /later']);
+    const { received } = cluster.streams.findLast(({ hello }) => hello?.session !== undefined)!;
+    expect(received).toEqual([isExcluded ? 'delete /later' : EXCLUSION]);
     expect(events).not.toContain('handover_timed_out');
   });
 
@@ -530,13 +517,11 @@ describe('handovers in many sessions that have each given up a write', () => {
     expect(stream.received).toEqual(['read /fills', ...exclusions(COUNT - 1)]);
   });
 
-  it('keep the limit of their wait', async () => {
-    const { received, events } = await releaseAll({ withinMs: 500 });
-    await advance(400);
+  it('wait for their exclusions without a limit', async () => {
+    const { received, events } = await releaseAll();
+    await advance(3_000);
     expect(received().flat()).not.toContain('delete /lock');
-    await advance(100);
-    for (const each of received()) expect(each.at(-1)).toBe('delete /lock');
-    expect(events).toContain('handover_timed_out');
+    expect(events).not.toContain('handover_timed_out');
   });
 });
 
@@ -555,6 +540,14 @@ describe('a closing client', () => {
     return { cluster, events, item, closing };
   }
 
+  it('sends a handover without a session at a quarter of its timeout, with a warning', async () => {
+    const { cluster, events } = await startWaiting({ ...INTERNAL_CALL, timeoutMs: 1_600 });
+    await advance(300);
+    expect(cluster.stream.received).toEqual([EXCLUSION]);
+    await advance(150);
+    expect([cluster.stream.received, events]).toEqual([[EXCLUSION, 'delete /item'], ['handover_timed_out']]);
+  });
+
   it('waits for a handover that follows an exclusion', async () => {
     const { cluster, events, item, closing } = await startWaiting();
     await cluster.reply(EXCLUDED);
@@ -562,13 +555,10 @@ describe('a closing client', () => {
     expect([item.status, closing.status, events]).toEqual(['resolved', 'resolved', []]);
   });
 
-  it('sends it with a warning if the exclusion is not confirmed in time', async () => {
-    const { cluster, events, closing } = await startWaiting(INTERNAL_CALL);
-    await advance(400);
-    expect(cluster.stream.received).toEqual([EXCLUSION]);
-    await advance(100);
-    expect([cluster.stream.received, events]).toEqual([[EXCLUSION, 'delete /item'], ['handover_timed_out']]);
-    await advance(500);
+  it('rejects it if the exclusion is not confirmed in time', async () => {
+    const { cluster, item, closing } = await startWaiting(INTERNAL_CALL);
+    await advance(1_000);
+    expect([cluster.stream.received, item.status]).toEqual([[EXCLUSION], 'CLIENT_CLOSED rejected']);
     expect(closing.status).toBe('resolved');
   });
 
@@ -613,10 +603,7 @@ it('a rollback keeps the id of a write that was sent, so that it cannot be appli
   expect(cluster.stream.writeIds).toEqual(stream.writeIds);
 });
 
-it.each([
-  ['follows the exclusion of a write that was given up', true, [EXCLUSION]],
-  ['does not cancel a write that is pending', false, []],
-])('the close of a client with a stalled stream %s', async (_, isAborted, exclusions) => {
+it.each([true, false])('a client with a stalled write closes no session (given up: %s)', async (isAborted) => {
   const { cluster, client } = await startScriptedSession();
   await advance();
   const { stream } = cluster;
@@ -626,7 +613,7 @@ it.each([
   if (isAborted) await first.abort();
   track(client.close());
   await advance(5_000);
-  expect(stream.received).toEqual([...exclusions, 'sessionClose']);
+  expect(stream.received).toEqual([]);
 });
 
 describe('the release of a lease, after its client has given up a write', () => {
@@ -667,7 +654,7 @@ describe('the release of a lease, after its client has given up a write', () => 
     expect(cluster.calls.filter((call) => call === 'Release')).toHaveLength(1);
   });
 
-  it('shares that stream and the exclusion with other releases', async () => {
+  it('shares the exclusion with other releases', async () => {
     const { cluster, client } = await release();
     const { stream } = cluster;
     track(releaseLease(client, 'other'));
@@ -675,8 +662,6 @@ describe('the release of a lease, after its client has given up a write', () => 
     expect([cluster.stream === stream, stream.received]).toEqual([true, [EXCLUSION]]);
     expect(cluster.calls).not.toContain('Release');
     await cluster.reply(EXCLUDED);
-    await cluster.reply(ABSENT);
-    expect(stream.isClosed).toBe(false);
     await cluster.reply(ABSENT);
     expect(cluster.calls.filter((call) => call === 'Release')).toHaveLength(2);
     expect(stream.isClosed).toBe(true);
@@ -712,22 +697,6 @@ describe('the release of a lease, after its client has given up a write', () => 
     expect(released.status).toBe('NO_QUORUM unknown');
   });
 
-  it('keeps the error of the exclusion while its request is unanswered', async () => {
-    const { cluster, released } = await release({ timeoutMs: 4_000 });
-    cluster.failures['Release'] = 'silent';
-    cluster.onHello = (stream) => stream.sendGoodbye('NO_QUORUM');
-    await cluster.reply(refused('NO_QUORUM'));
-    await advance(4_000);
-    expect([released.status, cluster.calls.includes('Release')]).toEqual(['NO_QUORUM unknown', true]);
-  });
-
-  it('is sent with a warning when the exclusion has taken its own timeout', async () => {
-    const { cluster, released, events } = await release({ timeoutMs: 1_000 });
-    await advance(1_000);
-    expect([released.status, cluster.calls.includes('Release')]).toEqual(['TIMEOUT unknown', true]);
-    expect(events).toContain('handover_timed_out');
-  });
-
   it("is sent behind an exclusion that is confirmed after its client's timeout, also during close", async () => {
     const { cluster, client, released, events } = await release({}, { timeoutMs: 1_000 });
     await advance(1_000);
@@ -739,14 +708,12 @@ describe('the release of a lease, after its client has given up a write', () => 
     expect(events).not.toContain('handover_timed_out');
   });
 
-  it.each([
-    ['is confirmed', 1_000, true],
-    ['has reached the limit of its wait', 4_000, false],
-  ])('has the rest of its timeout once the exclusion %s', async (_, timeoutMs, isConfirmed) => {
+  it('has the rest of its timeout once the exclusion is confirmed', async () => {
+    const timeoutMs = 1_000;
     const { cluster, released } = await release({ timeoutMs });
     cluster.failures['Release'] = 'silent';
     await advance(500);
-    if (isConfirmed) for (const reply of [EXCLUDED, ABSENT]) await cluster.reply(reply);
+    for (const reply of [EXCLUDED, ABSENT]) await cluster.reply(reply);
     await advance(timeoutMs - 800);
     expect([released.status, cluster.calls.includes('Release')]).toEqual(['pending', true]);
     await advance(300);
@@ -778,11 +745,12 @@ describe('the release of a lease, after its client has given up a write', () => 
     expect(released.status).toBe('ABORTED rejected');
   });
 
-  it('keeps the limit of its wait', async () => {
-    const { cluster, events } = await release();
-    await advance(2_500);
-    expect(events).toContain('handover_timed_out');
-    expect(cluster.calls).toContain('Release');
-    expect(cluster.stream.isClosed).toBe(true);
+  it('is not sent while the exclusion is unconfirmed, not even by a closing client', async () => {
+    const { cluster, client, released } = await release({ timeoutMs: 1_000 });
+    await advance(20_000);
+    const closing = track(client.close());
+    await advance(5_000);
+    expect([released.status, closing.status]).toEqual([expect.stringMatching(/ unknown$/), 'resolved']);
+    expect(cluster.calls).not.toContain('Release');
   });
 });

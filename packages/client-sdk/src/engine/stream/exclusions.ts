@@ -19,7 +19,7 @@ type FailureReply = ErrorResult | RefusedReply;
 /** These concern only the excluded client id, so they must not delay the writes of another. */
 const CODES_OF_ID: ReadonlySet<string> = new Set(['TOO_MANY_CLIENTS', 'TOO_MANY_REQUESTS']);
 /** A write waits for at most this fraction of its timeout, so that it can still succeed. */
-export const WAIT_SHARE_MAX = 1 / 4;
+const WAIT_SHARE_MAX = 1 / 4;
 /**
  * While a session has this many exclusions in flight, the others wait for their turn. After an
  * outage, each of a thousand sessions would otherwise exclude the writes of all the others.
@@ -33,7 +33,7 @@ export interface ExclusionWait {
   /** The writes after this `Operation.position` wait. */
   readonly position: number;
   readonly includesReads?: boolean;
-  /** On the clock of `performance.now()`. */
+  /** On the clock of `performance.now()`. With `Infinity`, no call's timeout ends it. */
   readonly untilMs: number;
   /** Called if they are sent although an exclusion is not confirmed. */
   readonly onUnconfirmed: () => void;
@@ -68,8 +68,7 @@ export class Exclusions {
   /** The exclusions of other pipelines' writes that are in flight. */
   readonly #sent = new Set<Exclusion>();
   #timer: ReturnType<typeof setTimeout> | undefined;
-  /** Is lowered when the pipeline is about to end: see `limitWaits`. */
-  #waitMsMax = Infinity;
+  #isExiting = false;
   #isOwnSent = false;
   /** Why the cluster may not know the client id yet, if another attempt can change that. */
   #obstacle: RefusedReply | undefined;
@@ -93,20 +92,13 @@ export class Exclusions {
 
   /** Makes the next writes follow the abandoned writes of all other pipelines. */
   require(wait: ExclusionWait): void {
-    this.#deferred = this.#limited(this.#deferred === undefined ? wait : merged(this.#deferred, wait));
-  }
-
-  /** Shortens all present and later waits, whose writes the end of the pipeline would drop. */
-  limitWaits(withinMs: number): void {
-    this.#waitMsMax = Math.min(this.#waitMsMax, withinMs);
-    for (const each of this.#required.values()) each.wait = this.#limited(each.wait);
-    this.#deferred = this.#limited(this.#deferred);
-    this.#flush();
+    this.#deferred = this.#deferred === undefined ? wait : merged(this.#deferred, wait);
   }
 
   /** From now on nothing waits for a reply or is reported, because the process is exiting. */
   onExit(): void {
-    this.limitWaits(-Infinity);
+    this.#isExiting = true;
+    this.#flush();
     this.#endTurn();
   }
 
@@ -183,10 +175,6 @@ export class Exclusions {
     }
   }
 
-  #limited(wait: ExclusionWait | undefined): ExclusionWait | undefined {
-    return wait && { ...wait, untilMs: Math.min(wait.untilMs, performance.now() + this.#waitMsMax) };
-  }
-
   #requireNow(wait: ExclusionWait): void {
     const awaited = new Map(
       [...this.#required].flatMap(([key, each]) => (each.wait ? [[keyOf(key), each] as const] : [])),
@@ -243,6 +231,8 @@ export class Exclusions {
 
   /** Whether `next` must still wait. Ends the waits that have reached their limit. */
   #holds(next: Operation, before: readonly Requirement[]): boolean {
+    if (this.#isExiting) return false;
+    if (before.some(({ wait }) => wait?.untilMs === Infinity)) return true;
     const nowMs = performance.now();
     const calledAtMs = next.deadlineAtMs - next.timeoutMs;
     let leftMs = Infinity;
@@ -282,10 +272,12 @@ function keyOf({ clientId, requestId }: Exclusion): string {
 }
 
 /**
- * One wait for two handovers: it begins at the earlier one, and has the nearer limit. An earlier
- * limit that has passed is ignored, because its handover may have been given up long ago.
+ * One wait for two handovers: it begins at the earlier one, and has the nearer limit if both have
+ * one. An earlier limit that has passed is ignored, because its handover may have been given up.
  */
 function merged(earlier: ExclusionWait, later: ExclusionWait): ExclusionWait {
+  if (earlier.untilMs === Infinity) return earlier;
+  if (later.untilMs === Infinity) return { ...later, position: earlier.position };
   const keepsLimit = earlier.untilMs <= later.untilMs && earlier.untilMs > performance.now();
   return keepsLimit ? earlier : { ...later, position: earlier.position };
 }

@@ -30,7 +30,6 @@ export class PipelineProgress {
   /** Values of `Operation.position`. */
   #admitted = 0;
   #answered = 0;
-  #abandonedWrite = 0;
   /** Undefined if that write was abandoned, so that the queue must be searched. */
   #lastWrite: number | undefined = 0;
 
@@ -52,13 +51,9 @@ export class PipelineProgress {
     this.#activity.writing.add(this);
   }
 
-  /**
-   * Once a later call is answered, a write that was sent has its reply too, or is among the
-   * client's `abandonedWrites`.
-   */
-  onAbandoned({ delaysHandovers, mayBeApplied, position }: Operation): void {
+  /** The write is still queued, or is among the client's `abandonedWrites` if it may arrive. */
+  onAbandoned({ position }: Operation): void {
     if (position === this.#lastWrite) this.#lastWrite = undefined;
-    if (delaysHandovers && mayBeApplied) this.#abandonedWrite = Math.max(this.#abandonedWrite, position);
   }
 
   onAnswered({ body, position }: Operation): void {
@@ -73,15 +68,18 @@ export class PipelineProgress {
 
   /** Waits for the application's writes up to now. Undefined if they are all confirmed. */
   untilWritten(limitMs: number): Promise<void> | undefined {
-    const position = Math.max(this.#abandonedWrite, (this.#lastWrite ??= this.#lastQueuedWrite()));
-    if (position > this.#answered) return this.#waits.until(() => this.#answered >= position, undefined, limitMs);
+    const position = (this.#lastWrite ??= this.#lastQueuedWrite());
+    const isQueued = (): boolean => this.#lastQueuedWrite(position) > 0;
+    if (position > this.#answered)
+      return this.#waits.until(() => this.#answered >= position, undefined, limitMs, isQueued);
     this.#activity.writing.delete(this);
     return undefined;
   }
 
-  #lastQueuedWrite(): number {
+  #lastQueuedWrite(positionMax = Infinity): number {
     for (const list of [this.#queue.waiting, this.#queue.inFlight]) {
-      for (let at = list.last; at !== undefined; at = at.previous) if (at.delaysHandovers) return at.position;
+      for (let at = list.last; at !== undefined; at = at.previous)
+        if (at.delaysHandovers && at.position <= positionMax) return at.position;
     }
     return 0;
   }

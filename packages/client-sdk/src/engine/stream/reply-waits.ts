@@ -1,5 +1,9 @@
 import type { Zxid } from '@zkl/wire';
 import { isZklError } from '../../base/api/zkl-error.js';
+import { backgroundTimeout } from '../../base/process-hold.js';
+
+/** The pause after a probe has failed. */
+const PROBE_RETRY_MS = 1_000;
 
 /** What {@link ReplyWaits} needs from its pipeline. */
 export interface Prober {
@@ -24,8 +28,16 @@ export class ReplyWaits {
   /**
    * Any reply can end the wait, so that it need not last for a whole burst of calls. The probe
    * makes sure that there is a reply.
+   *
+   * @param isPending - Whether the wait continues after a probe has failed. Default: it does if the
+   *   client is overloaded.
    */
-  until(isReached: () => boolean, atLeast: Zxid | undefined, limitMs: number): Promise<void> {
+  until(
+    isReached: () => boolean,
+    atLeast: Zxid | undefined,
+    limitMs: number,
+    isPending?: () => boolean,
+  ): Promise<void> {
     return new Promise((resolve) => {
       const end = (): void => {
         this.#checks.delete(check);
@@ -37,10 +49,16 @@ export class ReplyWaits {
         return true;
       };
       this.#checks.add(check);
-      // The probe outlasts the limit, so that its timeout is not mistaken for progress.
-      this.#pipeline.probe(atLeast, 2 * limitMs).then(end, (error: unknown) => {
-        if (!isZklError(error, 'CLIENT_OVERLOADED')) end();
-      });
+      const onFailure = (error: unknown): void => {
+        if (!this.#checks.has(check)) return;
+        if (isPending?.() === true) backgroundTimeout(probe, PROBE_RETRY_MS);
+        else if (isPending !== undefined || !isZklError(error, 'CLIENT_OVERLOADED')) end();
+      };
+      const probe = (): void => {
+        // The probe outlasts the limit, so that its timeout is not mistaken for progress.
+        if (this.#checks.has(check)) this.#pipeline.probe(atLeast, 2 * limitMs).then(end, onFailure);
+      };
+      probe();
     });
   }
 }

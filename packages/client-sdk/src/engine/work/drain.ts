@@ -23,11 +23,18 @@ interface Reporter {
   report(fields: ClientLogFields, what: string): void;
 }
 
+/** A lock, a permit, a leadership or a queue item that the application must release itself. */
+interface Handle {
+  readonly path: string;
+  /** The tasks in which it was acquired. */
+  readonly tasks: readonly Task[];
+}
+
 /** What the owner of a drain does at its steps. */
 export interface DrainSteps {
-  /** No task is left. */
+  /** No task or handle is left. */
   release(): Promise<void>;
-  /** The timeout has passed, and tasks are still running. */
+  /** The timeout has passed, and tasks or handles are left. */
   onOverdue(): void;
 }
 
@@ -36,6 +43,7 @@ export class Drain {
   readonly timeoutMs: number;
   readonly #diagnostics: Reporter;
   readonly #tasks = new Set<Task>();
+  readonly #handles = new Set<Handle>();
   /** The tasks that have called `close`, and may be waiting for it. */
   readonly #closers = new Set<Task>();
   readonly #acquisitions = new Set<Promise<unknown>>();
@@ -62,12 +70,12 @@ export class Drain {
     return this.#closing.signal;
   }
 
-  /** Whether no task is running. */
+  /** Whether no task is running. Handles may be held. */
   get isIdle(): boolean {
     return this.#tasks.size === 0;
   }
 
-  /** Whether `close` has stopped waiting for tasks that are still running. */
+  /** Whether `close` has stopped waiting for tasks or handles that are left. */
   get isOverdue(): boolean {
     return this.#state === 'overdue';
   }
@@ -164,8 +172,20 @@ export class Drain {
   }
 
   /**
-   * Resolves after the release, or at the timeout. Inside a task, it resolves as soon as all other
-   * tasks have finished or called it too. The steps of the first call apply.
+   * Delays the release until the result is called. A handle is no task, because it has no async
+   * context, and because an exit frees it.
+   */
+  addHandle(path: string): () => void {
+    const handle = { path, tasks: this.enclosing() };
+    this.#handles.add(handle);
+    return () => {
+      if (this.#handles.delete(handle)) this.#advance();
+    };
+  }
+
+  /**
+   * Resolves after the release, or at the timeout. Inside a task, it resolves as soon as only the
+   * tasks that have called it are left, with their handles. The steps of the first call apply.
    */
   close(steps?: DrainSteps): Promise<void> {
     const own = this.enclosing();
@@ -173,7 +193,7 @@ export class Drain {
     if (this.#state === 'open') {
       this.#state = 'draining';
       this.#steps = steps;
-      if (this.#tasks.size > 0) this.#timer = setTimeout(() => this.#onHalfway(), this.timeoutMs / 2);
+      if (!this.#isEmpty) this.#timer = setTimeout(() => this.#onHalfway(), this.timeoutMs / 2);
     }
     this.#advance();
     this.#closing.abort(closedError());
@@ -185,11 +205,27 @@ export class Drain {
     return this.#closed.promise;
   }
 
-  /** Stops waiting for the running tasks. This is unsafe, and meant for test clusters. */
+  /** Stops waiting for tasks and handles. This is unsafe, and meant for test clusters. */
   abandon(): void {
     this.#tasks.clear();
     this.#closers.clear();
+    this.abandonHandles();
+  }
+
+  /** Like `abandon`, but still waits for the tasks. */
+  abandonHandles(): void {
+    this.#handles.clear();
     this.#advance();
+  }
+
+  get #isEmpty(): boolean {
+    return this.#tasks.size === 0 && this.#handles.size === 0;
+  }
+
+  get #hasOnlyClosers(): boolean {
+    if (this.#tasks.size > this.#closers.size) return false;
+    for (const { tasks } of this.#handles) if (!tasks.some((task) => this.#closers.has(task))) return false;
+    return true;
   }
 
   /** A late task may never return, so it keeps the process alive only while it waits for zkl. */
@@ -200,8 +236,8 @@ export class Drain {
   #advance(): void {
     this.#updateHold();
     if (this.#state === 'open' || this.#state === 'released') return;
-    if (this.#tasks.size === this.#closers.size) this.#onlyClosersLeft.resolve();
-    if (this.#tasks.size === 0) this.#release().then(this.#closed.resolve, this.#closed.reject);
+    if (this.#hasOnlyClosers) this.#onlyClosersLeft.resolve();
+    if (this.#isEmpty) this.#release().then(this.#closed.resolve, this.#closed.reject);
   }
 
   async #release(): Promise<void> {
@@ -224,6 +260,7 @@ export class Drain {
   #onTimeout(): void {
     const when = `${this.timeoutMs} ms after the shutdown began. It keeps what it holds until it returns or the process exits. Make it stop sooner, or raise drainTimeoutMs`;
     for (const task of [...this.#tasks]) this.#reportStuck(task, when);
+    this.#reportHandles();
     this.#stopWaiting('overdue');
     this.#steps?.onOverdue();
     this.#closed.resolve();
@@ -235,6 +272,16 @@ export class Drain {
     this.#updateHold();
     for (const phase of [this.#halfway, this.#overdue]) phase.abort(closedError());
     this.#onlyClosersLeft.resolve();
+  }
+
+  #reportHandles(): void {
+    const [first, ...others] = this.#handles;
+    if (first === undefined) return;
+    const more = others.length === 0 ? '' : `, like ${others.length} more`;
+    this.#diagnostics.report(
+      { event: 'still_running', path: first.path },
+      `The handle of ${first.path} is still held ${this.timeoutMs} ms after the shutdown began${more}. It stays held until it is released or the process exits. Release it when its signal is aborted, or before close()`,
+    );
   }
 
   #reportStuck(task: Task, when: string): void {

@@ -1,8 +1,8 @@
 import { enterTask, trackContexts, type Task } from './tasks.js';
 import type { Work } from './work.js';
 
-/** Starts the task of the next loop body. Call the result when the generator resumes. */
-export type StartBody = (work: Work) => () => void;
+/** Starts the task of the next loop body, if any. Call the result when the generator resumes. */
+export type StartBody = (work: Work) => (() => void) | undefined;
 
 /**
  * Makes the body of a `for await` loop over a generator a task, which `client.close()` waits for.
@@ -14,7 +14,7 @@ export function withLoopTasks<T>(
   let isLoop = false;
   let body: Task | undefined;
   const generator = generate((work) => {
-    if (!isLoop) return () => undefined;
+    if (!isLoop) return undefined;
     body = work.task;
     return work.start();
   });

@@ -152,7 +152,7 @@ it('the body of a loop is a task, and the code after a call of next is not', asy
       for (const name of await Promise.resolve(['first', 'second'])) {
         const finish = startBody(new Work(drain, { name }));
         yield name;
-        finish();
+        finish?.();
       }
     });
   const enclosing: string[][] = [];

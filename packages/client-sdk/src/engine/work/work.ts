@@ -15,7 +15,8 @@
  * 4. The functions finish, while their calls work and their locks stay held. One that returns after
  *    an interruption may have given up, so {@link Work.call} does not count it as a success. The
  *    recipe turns that {@link Outcome} into its own error or record, and releases its lock.
- * 5. When no task is left, the client closes its sessions and connections.
+ * 5. When no task is left, and every handle is released or lost, the client closes its sessions and
+ *    connections.
  *
  * The timeout limits only how long `close` waits. It never brings step 5 forward: a late task keeps
  * its lock, and can take others, until it returns or its process exits. For an exit during these

@@ -35,7 +35,7 @@ export interface Holding extends AsyncDisposable {
    * before another client can become the holder, unless the session has `endsWithConnection` and
    * its connection was cut. Check it after every `await` or long computation: `aborted` and
    * `throwIfAborted()` compare the session's expiry with the clock. It is also aborted when the
-   * client starts to close.
+   * client starts to close. Ownership then continues, and `close()` waits for the release.
    */
   readonly signal: AbortSignal;
   /**
@@ -43,7 +43,7 @@ export interface Holding extends AsyncDisposable {
    * effect. If the cluster refuses the release, the promise rejects, and the client keeps retrying
    * in the background for as long as the session lasts.
    *
-   * It first waits for the client's earlier writes, for at most a quarter of the session timeout.
+   * It first waits for the client's earlier writes, for as long as the session lasts.
    * So does every other handover of work, with these conditions:
    *
    * - For a write that was given up, it waits until the cluster would refuse a late copy.
@@ -96,6 +96,7 @@ export class SessionHolding extends SignalCarrier implements Holding, Ownership 
   /** Why ownership ended, once it has. */
   #ended: { readonly reason: unknown } | undefined;
   #released: Promise<void> | undefined;
+  #leaveDrain: (() => void) | undefined;
 
   /**
    * @param giveBack - Deletes the znode. Does nothing if the session is over, because the cluster
@@ -152,6 +153,12 @@ export class SessionHolding extends SignalCarrier implements Holding, Ownership 
   onEnd(callback: (reason: unknown) => void): void {
     this.#onEnd = callback;
     this.#check();
+  }
+
+  /** Makes a closing client keep the session until this is released or lost. */
+  asHandle(path: string): this {
+    if (this.ended === undefined) this.#leaveDrain = drainOf(this.#session).addHandle(path);
+    return this;
   }
 
   /** Nothing shows when such work has stopped, so a session that is given up is left to expire. */
@@ -216,7 +223,12 @@ export class SessionHolding extends SignalCarrier implements Holding, Ownership 
       // Abort the local signal first, so that it fires before another client can acquire.
       this.#end(RELEASED);
       if (!this.#hasBackgroundWork || !this.#session.signal.aborted) this.#stopRetaining?.();
-      return this.#giveBack(handover);
+      try {
+        return this.#giveBack(handover);
+      } finally {
+        // A closing client limits the wait for the reply, which in an outage outlasts its timeout.
+        this.#leaveDrain?.();
+      }
     });
   }
 
@@ -229,6 +241,7 @@ export class SessionHolding extends SignalCarrier implements Holding, Ownership 
     clearTimeout(this.#followTimer);
     this.#stopFollowing?.();
     this.#askToStop(reason);
+    if (reason !== RELEASED) this.#leaveDrain?.();
   }
 
   #askToStop(reason: unknown): void {

@@ -7,6 +7,7 @@ import { diagnosticsOf } from './internals-of.js';
 import { pause } from './lasting.js';
 import { IMPLICIT_CONTAINER } from '../../base/implicit-container.js';
 import { INTERNAL_CALL } from '../../base/internal-call.js';
+import { errorOfCall } from './error-of-call.js';
 
 /**
  * The longest possible deadline, for a recipe's own operations whose outcome must not stay unknown.
@@ -128,7 +129,8 @@ export const sessionsWithFailedRelease: WeakSet<Session> = new WeakSet();
 export async function giveBack(session: Session, own: OwnZnode, isRetry = false): Promise<void> {
   try {
     await deletionOf(session, own).commit(PATIENTLY);
-  } catch (error) {
+  } catch (failure) {
+    const error = errorOfCall('release', failure);
     if (isZklError(error, 'SESSION_EXPIRED') || isZklError(error, 'CLIENT_CLOSED')) return;
     sessionsWithFailedRelease.add(session);
     const { path } = own;

@@ -198,6 +198,7 @@ export class Contender implements OwnZnode {
       handover ? handOver(this.#session, folder, () => this.leave(), handover) : this.leave();
     const holding = new SessionHolding(this.#session, this.czxid, leave, follow, stop);
     if (holder !== undefined) holding.onStop(trackHolder(this.#session, folder, holder));
+    if (holder === 'handle') holding.asHandle(folder);
     return observedHolding(this.#session, folder, holding);
   }
 
@@ -320,8 +321,13 @@ async function joinIfFree(
 }
 
 /** Acquires a lock by which a recipe orders its own waiters. */
-export async function holdForRecipe(session: Session, folder: string, signal: AbortSignal): Promise<SessionHolding> {
-  return (await untilFirst(session, { folder, prefix: LOCK_ENTRY_PREFIX, isInternal: true }, { signal })).hold();
+export async function holdForRecipe(
+  session: Session,
+  folder: string,
+  signal: AbortSignal,
+  call = 'acquire',
+): Promise<SessionHolding> {
+  return (await untilFirst(session, { call, folder, prefix: LOCK_ENTRY_PREFIX, isInternal: true }, { signal })).hold();
 }
 
 /** Acquires without waiting. Mutual exclusion rests on the check after the join alone. */

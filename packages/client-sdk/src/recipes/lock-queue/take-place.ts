@@ -8,9 +8,12 @@ import { explainMissing, foldersAbove, PATIENTLY, type OwnZnode } from '../inter
 import { parseEntryName } from '@zkl/wire/internal';
 import type { Place } from './places.js';
 import type { Front } from './queue-front.js';
+import { errorOfCall } from '../internal/error-of-call.js';
 
 /** Describes the queue entry to create. */
 export interface PlaceTerms {
+  /** The application's call, for errors. Default: `acquire` or `tryAcquire`. */
+  readonly call?: string;
   /** The parent znode of the queue, which is created on demand. */
   readonly folder: string;
   /** The data of the parent znode, if it has to be created. Default: none. */
@@ -92,7 +95,7 @@ export async function takePlace(
       // If the transaction already created every ancestor, the missing znode is the client's
       // chroot.
       if (!isZklError(error, 'NO_NODE') || isParentRequired || missing.length === foldersAbove(folder).length)
-        throw explainMissing(error, missing);
+        throw errorOfCall(terms.call ?? (seen ? 'tryAcquire' : 'acquire'), explainMissing(error, missing));
       missing = await missingAbove(session, folder);
     }
   }

@@ -13,6 +13,7 @@ import { coordinate } from './coordinator.js';
 import { formatWorker, parseAssignment, WORKER_PREFIX, WORKERS } from './records.js';
 import { Work, type Ownership } from '../../engine/work/work.js';
 import { INTERNAL_CALL } from '../../base/internal-call.js';
+import { errorOfCall } from '../internal/error-of-call.js';
 
 /**
  * How many locks a worker requests at a time. Thousands of requests at once would delay the
@@ -91,6 +92,7 @@ export class PartitionWorker<P> {
       folder,
       setsFolderData: true,
       prefix: WORKER_PREFIX,
+      call: 'withPartitions',
       data: this.#record(),
       waitsFor,
       isInternal: true,
@@ -179,7 +181,7 @@ export class PartitionWorker<P> {
   /** Resolves with undefined if another client deletes the queue entry during the wait. */
   async #acquire(name: string, revoked: AbortSignal): Promise<SessionHolding | undefined> {
     const { path, data } = this.#settings;
-    const terms = { folder: `${path}/partitions/${name}`, prefix: 'lock-', data };
+    const terms = { call: 'withPartitions', folder: `${path}/partitions/${name}`, prefix: 'lock-', data };
     const turn = this.#requests.length < REQUESTS_MAX ? undefined : this.#requests.shift();
     const request = Promise.resolve(turn).then(() => Contender.join(this.#session, terms, revoked));
     this.#requests.push(request.catch(() => undefined));
@@ -261,7 +263,7 @@ export class PartitionWorker<P> {
       .set(path, this.#record(), { version: this.#znode.version++ })
       .otherwise()
       .commit(PATIENTLY)
-      .catch((error: unknown) => this.#end(error));
+      .catch((error: unknown) => this.#end(errorOfCall('withPartitions', error)));
   }
 
   /** Calls `onError` without waiting for it, so that a slow one does not delay a handover. */

@@ -6,6 +6,7 @@ import { INSTANCES, LISTED_DATA, RUNNERS, RUNNERS_DATA } from './job-znodes.js';
 import type { Absences } from './off-period.js';
 import { paced } from './pacing.js';
 import type { JobSettings } from './settings.js';
+import { errorOfCall, failAs } from '../internal/error-of-call.js';
 
 /** An instance's child of `instances`. It outlives errors, because its age has a meaning. */
 export class Registration {
@@ -86,8 +87,8 @@ export class Registration {
       if (this.#stored !== undefined) return this.#stored;
     } catch (error) {
       const parent = path.slice(0, path.lastIndexOf('/'));
-      if (!isZklError(error, 'NO_NODE') || parent === '') throw error;
-      await ensureFolder(session, parent);
+      if (!isZklError(error, 'NO_NODE') || parent === '') throw errorOfCall('schedule', error);
+      await ensureFolder(session, parent).catch(failAs('schedule'));
     }
     return await this.#write(session, settings);
   }

@@ -125,6 +125,7 @@ export class Runner {
       folder: `${path}/${RUNNERS}`,
       isParentRequired: true,
       prefix: LOCK_ENTRY_PREFIX,
+      call: 'schedule',
       data: instance,
       // `Turn.read` does. A second watch would halve the jobs that fit after a reconnect.
       checksOwnEntry: true,

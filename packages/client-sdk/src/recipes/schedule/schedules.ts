@@ -25,6 +25,7 @@ import {
 } from './job-znodes.js';
 import { reopen } from './retry.js';
 import { statusOf, toRun, type JobRun, type JobStatus } from './status.js';
+import { errorOfCall } from '../internal/error-of-call.js';
 
 /** How often `remove` searches again. Other clients' commands could otherwise delay it for ever. */
 const RACES_MAX = 8;
@@ -270,7 +271,9 @@ export class Schedules {
       // The check keeps a wrong `path` from changing znodes that are no job.
       return await build(this.#calls.transaction().check(`${path}/${RUNNERS}`), path).commit(options);
     } catch (error) {
-      throw isZklError(error, 'NO_NODE') ? this.#missing(name) : error;
+      throw isZklError(error, 'NO_NODE')
+        ? this.#missing(name)
+        : errorOfCall(`The change of the job ${show(name)}`, error);
     }
   }
 

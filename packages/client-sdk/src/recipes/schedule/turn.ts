@@ -14,6 +14,7 @@ import type { Situation } from './plan.js';
 import { paced } from './pacing.js';
 import { watchOrPoll } from './watch-limit.js';
 import { INTERNAL_CALL } from '../../base/internal-call.js';
+import { failAs } from '../internal/error-of-call.js';
 
 /** From this difference on, either the leader's clock or this machine's counts as wrong. */
 const SKEW_MS_MAX = 60_000;
@@ -69,7 +70,7 @@ export class Turn {
     const options = { ...PATIENTLY, signal };
     const touching = this.session.transaction().when(path, { czxid }).set(path, this.#instance);
     const [{ results }, znodes] = await Promise.all([
-      touching.otherwise().commit(options),
+      touching.otherwise().commit(options).catch(failAs('schedule')),
       readJob(this.session, this.#path, options),
     ]);
     const [touched] = results;
@@ -93,7 +94,7 @@ export class Turn {
     if (pauseId !== undefined) writing.when(`${path}/${PAUSED}`, { mzxid: BigInt(pauseId) });
     for (const { name } of pauses) writing.delete(`${path}/${name}`);
     if (requestedAt !== undefined) writing.delete(`${path}/${RUN_NOW}`);
-    return this.#noteWrite(await writing.otherwise().commit(PATIENTLY));
+    return this.#noteWrite(await writing.otherwise().commit(PATIENTLY).catch(failAs('schedule')));
   }
 
   /** Whether an operator has cancelled the attempt of this turn. */
@@ -160,7 +161,7 @@ export class Turn {
       if (stored?.runs.some((run) => run.outcome === 'succeeded' && isSameAttempt(run, started))) return;
       if (stored?.current === undefined || stored.current.token !== started.token) throw lostError(path);
       const writing = session.transaction().when(path, { mzxid: node.stat.mzxid }).set(path, JSON.stringify(record));
-      if ((await writing.otherwise().commit(options)).branch === 'then') return;
+      if ((await writing.otherwise().commit(options).catch(failAs('schedule'))).branch === 'then') return;
     }
   }
 
@@ -193,7 +194,7 @@ export class Turn {
   async #commitResult(build: () => Transaction): Promise<TransactionResult> {
     for (const endMs = performance.now() + this.session.timeoutMs; ; await pause(this.session.signal)) {
       try {
-        return await build().commit(PATIENTLY);
+        return await build().commit(PATIENTLY).catch(failAs('schedule'));
       } catch (error) {
         if (!isZklError(error) || !error.retryable || performance.now() >= endMs) throw error;
       }

@@ -103,7 +103,8 @@ export function refusalText(
       hint: `${advice}. A znode with a quota needs admin: delete its children instead`,
       variant: 'default',
     };
-  if (code !== 'NO_NODE' || !command?.startsWith('create'))
+  const isRoot = path === '/' && root !== '';
+  if (code !== 'NO_NODE' || !(isRoot || command?.startsWith('create')))
     return { message: own ?? message, hint: advice, variant: 'default' };
   const parent = path.slice(0, path.replace(/\/$/, '').lastIndexOf('/')) || '/';
   const missing =
