@@ -187,8 +187,10 @@ test('an instance needs grants only on its path, and its writes are audited', as
 
 test("a job's queue is listed as a lock only by its own path", async () => {
   await using own = new Cleanup();
-  for (const name of ['a', 'a', 'b', 'b'])
-    await own.use(schedule(client, name, { cron: RARELY, path: '/queues' }, () => undefined)).ready;
+  const other = own.use(createClient({ endpoints: [guarded.baseUrl], credentials: { token: tokenOf('ops') } }));
+  for (const each of [client, other])
+    for (const name of ['a', 'b'])
+      await own.use(schedule(each, name, { cron: RARELY, path: '/queues' }, () => undefined)).ready;
   await new Lock(own.use(await client.session()), '/queues/ci/runners').acquire();
   expect((await as('ops', 'locks', '/queues', '--json')).lines()).toMatchObject([
     { path: '/queues/ci/runners' },

@@ -249,7 +249,7 @@ describe('an AbortController stands for options with its signal', () => {
     take: (options) => new sdk.Queue(session, '/aborted').take(options),
     runOnce: (options) => sdk.runOnce(client, 'aborted', 1, work, options),
     claim: (options) =>
-      sdk.claim(client, '/aborted', Object.assign(Object.create({ signal: options.signal }), { keepMs: 1 })),
+      sdk.claim(client, '/aborted', Object.assign(Object.create({ signal: options.signal }) as object, { keepMs: 1 })),
     add: (options) => new sdk.Counter(client, '/aborted').add(1, options),
     update: (options) => new sdk.AtomicValue(client, '/aborted', codec).update(() => 1, options),
     list: (options) => new sdk.Schedules(client).list(options),

@@ -60,8 +60,17 @@ async function runScene(subject: Subject, path: string, scene: Scene): Promise<O
 async function write({ client, liveValue }: Subject, path: string, scene: Scene, setup: Setup): Promise<Fields> {
   const { schema, fallback, change } = setup;
   const store = async (text: string | undefined) => text !== undefined && client.put(path, text);
-  await store(setup.text(scene.isStale ? 400 : 500));
-  await using live = await liveValue(client, path, { schema, default: fallback });
+  const first = setup.text(scene.isStale ? 400 : 500);
+  const open = () => liveValue(client, path, { schema, default: fallback });
+  await store(first);
+  await using live = await open().catch(async (error: unknown) => {
+    if (!isZklError(error, 'INVALID_VALUE')) throw error;
+    // Only a live value that is already running can meet invalid data.
+    await client.delete(path);
+    const running = await open();
+    await store(first);
+    return running;
+  });
   if (scene.isStale) {
     await live.close();
     await store(setup.text(500));

@@ -6,7 +6,7 @@ import { timedTests } from './timed-test.js';
 
 const it = timedTests();
 const UNSET = undefined as never;
-const refusal = (text: string) => ({ code: 'BAD_ARGUMENTS', message: expect.stringContaining(text) });
+const refusal = (text: string) => ({ code: 'BAD_ARGUMENTS', message: expect.stringContaining(text) as unknown });
 
 it('undefined is not data, and changes nothing', async ({ admin, childrenOf }) => {
   await admin.create('/host', 'db1');

@@ -64,7 +64,7 @@ export class TransactionBuilder implements Transaction {
     const isRelation = Array.isArray(given) && given.length === 2 && OPERATORS.includes(given[0] as string);
     const operator = isRelation ? (given[0] as Compare['operator']) : '=';
     const operand: unknown = isRelation ? given[1] : given;
-    if (operand === undefined) throw badArguments(`Invalid ${name}: undefined`, 'Pass the value to compare with', path);
+    if (operand === undefined) throw badArguments('The operand is undefined', 'Pass the value to compare with', path);
     this.#compares.push(this.#compare(rooted, operator, name, operand));
     return this;
   }

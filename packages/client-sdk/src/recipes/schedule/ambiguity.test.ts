@@ -11,7 +11,7 @@ function refusalOf(cron: string, timeZone?: string): string | undefined {
   try {
     return void settings(cron, timeZone);
   } catch (error) {
-    expect(error).toMatchObject({ code: 'BAD_ARGUMENTS', message: expect.stringContaining('Ambiguous') });
+    expect(String(error)).toContain('BAD_ARGUMENTS: Ambiguous');
     return String(error);
   }
 }

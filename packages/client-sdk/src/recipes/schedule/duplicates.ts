@@ -27,7 +27,7 @@ export function reserveJob(
 ): void {
   const drain = drainOf(client);
   if (drain.closing.aborted) return;
-  const all = ((globalThis as { [OPEN_JOBS]?: OpenJobs })[OPEN_JOBS] ??= new WeakMap() as OpenJobs);
+  const all = ((globalThis as { [OPEN_JOBS]?: OpenJobs })[OPEN_JOBS] ??= new WeakMap());
   const jobs = all.get(drain) ?? new Set();
   if (jobs.has(path))
     throw badArguments(
