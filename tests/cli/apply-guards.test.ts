@@ -83,13 +83,20 @@ test('`apply` does not replace a znode with a file whose name differs only in Un
   expect(await site.run(['apply', directory, site.newPath()])).toMatchObject(failure(0, 'decomposed Unicode'));
 });
 
-test('`apply` warns about a file with a syntax error, and with --strict changes nothing', async () => {
+test('`apply` and `import` refuse a syntax error, unless they get --no-strict', async () => {
   const [root, directory] = [site.newPath(), await site.files({ 'a.json': '{\n"a": 1,}', 'b.yml': 'a: [', c: '{' })];
-  expect(await site.run(['apply', directory, root, '--strict'])).toMatchObject(
-    failure(2, 'a.json is not valid JSON, in line 2'),
-  );
+  for (const options of [[], ['--strict'], ['--force'], ['--dry-run']])
+    expect(await site.run(['apply', directory, root, ...options])).toMatchObject(
+      failure(2, 'a.json is not valid JSON, in line 2'),
+    );
   expect(await site.client.exists(root)).toBeUndefined();
-  expect(await site.run(['apply', directory, root])).toMatchObject(failure(0, 'b.yml is not valid YAML'));
+  expect(await site.run(['apply', directory, root, '--no-strict'])).toMatchObject({ code: 0, stderr: '' });
+  const [copy, file] = [site.newPath(), join(site.directory, 'broken.json')];
+  await site.run(['export', root, '--to-file', file]);
+  expect(await site.run(['import', copy, '--from-file', file])).toMatchObject(failure(2, 'b.yml is not valid YAML'));
+  expect(await site.client.exists(copy)).toBeUndefined();
+  expect((await site.run(['import', copy, '--from-file', file, '--no-strict'])).code).toBe(0);
+  expect(await site.dump(copy)).toEqual(await site.dump(root));
   expect(await site.run(['put', `${root}/a.json`, '{'])).toMatchObject(failure(0, 'is not valid JSON'));
   expect(await site.run(['put', `${root}/flags`, '--from-file', `${directory}/a.json`])).toMatchObject(
     failure(0, 'a.json is not valid JSON, in line 2'),
@@ -101,7 +108,10 @@ test.each([[[]], [['--json']]])('`apply --hide-values` prints paths and no value
     await site.tree({ 'a.yaml': 'old-secret' }),
     await site.files({ 'a.yaml': 'a: *\n|secret' }),
   ];
-  const { code, stdout, stderr } = await site.run(['apply', directory, root, '--check', '--hide-values', ...options]);
+  const words = ['apply', directory, root, '--check', '--hide-values', ...options];
+  const refused = await site.run(words);
+  expect([refused.code, refused.stdout + refused.stderr]).toEqual([2, expect.not.stringContaining('secret')]);
+  const { code, stdout, stderr } = await site.run([...words, '--no-strict']);
   expect([code, stdout]).toEqual([4, expect.stringContaining(`${root}/a.yaml`)]);
   expect(stdout + stderr).not.toContain('secret');
 });
@@ -110,18 +120,19 @@ test('`apply --exclude` neither stores nor prunes the excluded paths, and `apply
   const files = { '.gitignore': '*.key\nlocal/\n', a: '1', 'db/b.key': 'x', 'local/c': 'x', 'db/local/.value': 'x' };
   const [root, directory] = [await site.tree({ a: '0', 'old.key': 'kept' }), await site.files(files)];
   execFileSync('git', ['init', '-q', directory]);
-  expect(await site.run(['apply', directory, root, '--dry-run'])).toMatchObject(failure(0, 'Included 3 files'));
+  expect(await site.run(['apply', directory, root, '--dry-run'])).toMatchObject(failure(2, 'git ignores 3 files'));
   const words = ['apply', directory, root, '--prune', '--exclude', '*.key', '--exclude', '/local/'];
-  expect(await site.run(words)).toMatchObject(failure(0, 'Included 1 file (db/local/.value)'));
+  expect(await site.run(words)).toMatchObject(failure(2, 'git ignores 1 file (db/local/.value)'));
+  expect((await site.run([...words, '--no-strict'])).code).toBe(0);
   expect(await site.dump(root)).toEqual({ '.': null, a: '1', 'old.key': 'kept', db: null, 'db/local': 'x' });
   await symlink('db/b.key', join(directory, 'link'));
   expect(await site.run(words)).toMatchObject(failure(2, 'which is skipped'));
 });
 
-test('`apply --strict` changes nothing if git ignores a file or the target of a link', async () => {
+test('`apply` changes nothing if git ignores a file or the target of a link', async () => {
   const [root, directory] = [site.newPath(), await site.files({ '.gitignore': '*.key\n', a: '1', 'db/b.key': 'x' })];
   execFileSync('git', ['init', '-q', directory]);
-  const words = ['apply', directory, root, '--text', '--strict', '--prune'];
+  const words = ['apply', directory, root, '--text', '--prune'];
   expect(await site.run(words)).toMatchObject(failure(2, 'git ignores 1 file (db/b.key)'));
   expect(await site.client.exists(root)).toBeUndefined();
   expect((await site.run([...words, '--exclude', '*.key'])).code).toBe(0);

@@ -164,7 +164,7 @@ test('ordinary znodes are pruned beside and below those of recipes, and the rest
   expect(await site.dump(root)).toEqual({ '.': null, a: '1', 'z-lock': null });
 });
 
-test('configuration that resembles a recipe is pruned, unless nothing tells them apart', async () => {
+test('configuration that resembles a recipe is pruned', async () => {
   const root = await site.tree({
     ...{ a: '1', api: 'cleared', 'api/token': '1', db: null, 'db/token': '123456', web: null, 'web/token': 'abc' },
     ...{ redlock: null, 'redlock/retries': '3', items: null, 'items/item-1': 'x', paused: 'true' },
@@ -173,24 +173,69 @@ test('configuration that resembles a recipe is pruned, unless nothing tells them
   await session.create(`${root}/token`, '1', { mode: 'ephemeral' });
   await client.set(root, 'cleared');
   const result = await resultOf('apply', await site.files({ a: '1', 'api/token': '2', new: '3' }), root, '--prune');
-  expect(result.kept).toEqual([{ recipe: 'fencing', count: 2, paths: [`${root}/db/token`, `${root}/db`] }]);
-  expect(JSON.stringify(result)).not.toContain('overwrites');
-  const rest = { api: null, 'api/token': '2', db: null, 'db/token': '123456', new: '3', token: '1' };
+  expect(result.kept).toEqual([]);
+  const rest = { api: null, 'api/token': '2', new: '3', token: '1' };
   expect(await site.dump(root)).toEqual({ '.': null, a: '1', ...rest });
 });
 
-test('an export with the state of recipes is written with a note, and later state stays', async () => {
+test('an import keeps later tokens, and the later items and pauses of queues and jobs in use', async () => {
   const root = await site.tree({ last: '0' });
-  await zkl.fencedSet(client, `${root}/last`, '1', 1n);
   await zkl.enqueue(client, `${root}/mails`, 'first');
+  await using job = zkl.schedule(client, 'job', { cron: '0 0 29 2 *', path: root }, () => undefined);
+  await job.ready;
+  const schedules = new zkl.Schedules(client, root);
+  await until('the plan', async () => (await schedules.get('job'))?.nextAt !== undefined);
   const words = ['import', root, '--from-file', await saved((await site.run(['export', root])).stdout), '--prune'];
   await zkl.enqueue(client, `${root}/mails`, 'second');
-  const unchanged = await site.run([...words, '--check']);
-  expect([unchanged.code, unchanged.stderr]).toEqual([0, expect.stringContaining('Kept 1 znode')]);
-  expect(unchanged.stderr).not.toContain('overwrites');
-  await zkl.fencedSet(client, `${root}/last`, '2', 2n);
-  expect((await site.run(words)).stderr).toContain(`The input overwrites 1 znode (${root}/last/token) of recipes`);
-  expect(Object.values(await site.dump(`${root}/mails/items`))).toEqual([null, 'first', 'second']);
+  await using session = await client.session();
+  await new zkl.Queue(session, `${root}/mails`).take();
+  await zkl.fencedGet(client, `${root}/last`, await now());
+  await schedules.pause('job');
+  const { deleted, kept } = await resultOf(...words);
+  expect(deleted).toBe(0);
+  expect(Object.fromEntries(kept.map(({ recipe, count }) => [recipe, count]))).toEqual({
+    parent: 1,
+    queue: 1,
+    fencing: 1,
+    schedule: 1,
+  });
+});
+
+test('`export | import --prune` makes a copy equal again', async () => {
+  const [live, copy] = [await site.tree({ last: '0', db: null, 'db/token': '123456' }), site.newPath()];
+  const follow = async () => {
+    const { stdout } = await site.run(['export', live]);
+    await resultOf('import', copy, '--from-file', await saved(stdout), '--prune');
+    // An export has the counter of a job's runners only while an instance is leaving.
+    const withoutCounters = (text: string) => text.replaceAll(/, "sequence": \d+/g, '');
+    expect(withoutCounters((await site.run(['export', copy])).stdout)).toBe(withoutCounters(stdout));
+  };
+  const schedules = new zkl.Schedules(client, live);
+  const start = (name: string) => zkl.schedule(client, name, { cron: '0 0 29 2 *', path: live }, () => undefined);
+  for (const name of ['report', 'removed']) {
+    await using job = start(name);
+    await job.ready;
+  }
+  await schedules.pause('report');
+  for (const mail of ['a', 'b', 'c']) await zkl.enqueue(client, `${live}/mails`, mail);
+  await zkl.fencedSet(client, `${live}/last`, '1', await now());
+  await follow();
+
+  await client.delete(`${live}/mails/items/item-0000000000`);
+  await schedules.resume('report');
+  await client.deleteRecursive(`${live}/removed`);
+  await client.delete(`${live}/db/token`);
+  await zkl.fencedSet(client, `${live}/last`, '2', await now());
+  await follow();
+
+  // The servers delete the containers of a queue that has become empty.
+  await client.deleteRecursive(`${live}/mails`);
+  await schedules.runNow('report');
+  {
+    await using _job = start('report');
+    await until('the run', async () => (await client.get(`${live}/report`)).text().includes('succeeded'));
+  }
+  await follow();
 });
 
 test('an export that brings back a consumed item says so, unless the subtree is new', async () => {
@@ -204,7 +249,7 @@ test('an export that brings back a consumed item says so, unless the subtree is 
 });
 
 test.for([
-  ['fences', (path: string) => zkl.fencedGet(client, path, 1n)],
+  ['fences', (path: string) => zkl.fencedGet(client, path, 2n ** 32n + 1n)],
   ['enqueues below', (path: string) => zkl.enqueue(client, path, 'x')],
   ['claims below', (path: string) => zkl.claim(client, `${path}/key`, { keepMs: 3_600_000 })],
 ] as const)('nothing is written if a recipe %s a znode that is about to be pruned', async ([, act]) => {

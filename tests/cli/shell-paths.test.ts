@@ -157,14 +157,13 @@ describe('rm', () => {
     expect(await below('/slip/')).toEqual(['/slip/a', '/slip/a/x']);
   });
 
-  test('`rm -r` warns that it deleted held locks and other ephemeral znodes', async () => {
+  test('`delete -R` warns that it deleted ephemeral znodes', async () => {
     await create('/live', '/live/workers');
     await using session = await client.session();
     await session.create('/live/workers/w1', null, { mode: 'ephemeral' });
-    await new Lock(session, '/live/lock').acquire();
     const { code, stderr } = await one('delete', '-R', '/live');
     expect(code).toBe(0);
-    expect(stderr).toMatch(/the lock \/live\/lock was held.*\n.* 1 ephemeral znode .*\/live\/workers\/w1/);
+    expect(stderr).toMatch(/ 1 ephemeral znode .*\/live\/workers\/w1/);
   });
 });
 

@@ -34,6 +34,7 @@ export { REWIND } from './recipes/internal/layout.js';
 export type { Attribution, ChangeContext, KeepLatest, Policy, Value, ZnodeChange } from './recipes/internal/layout.js';
 export { IMPLICIT_CONTAINER } from './base/implicit-container.js';
 export { holdsAssignment } from './recipes/partitions/layout.js';
+export { isDoubtfulToken } from './recipes/fencing/layout.js';
 export { isBareContainer } from './recipes/leader-election/layout.js';
 export { listChanges, type ChangeListing, type PastChange } from './inspect/list-changes.js';
 export { listJobs } from './inspect/list-jobs.js';

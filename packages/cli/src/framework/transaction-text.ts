@@ -28,6 +28,8 @@ export interface TransactionLine {
   readonly kind: 'compare' | 'step' | 'else';
   /** Whether it creates an ephemeral znode, in which case the transaction needs a session. */
   readonly isEphemeral: boolean;
+  /** The subtree that it deletes, unless that may have a held lock. */
+  readonly guardedSubtree: string | undefined;
   readonly tell: (sink: TransactionSink) => void;
 }
 
@@ -88,8 +90,9 @@ const grammars: Readonly<Record<string, Grammar>> = {
     },
   },
   delete: {
-    usage: 'delete /path [-R] [--if-version <n>]',
-    ...{ min: 1, max: 1, options: { ...ifVersion, '--recursive': { takesValue: false } } },
+    usage: 'delete /path [-R] [--break-locks] [--if-version <n>]',
+    ...{ min: 1, max: 1 },
+    options: { ...ifVersion, '--recursive': { takesValue: false }, '--break-locks': { takesValue: false } },
     understand: (statement) => {
       const [[path = ''], wanted] = [statement.args, versionOf(statement)];
       return (sink) =>
@@ -183,6 +186,7 @@ function readWords(words: readonly string[], resolve: ResolvePath): TransactionL
     text: statement.text,
     kind: grammar.kind ?? 'step',
     isEphemeral: keyword === 'create' && statement.options.ephemeral === true,
+    guardedSubtree: statement.options.recursive && !statement.options['break-locks'] ? args[0] : undefined,
     tell: grammar.understand({ ...statement, args }),
   };
 }

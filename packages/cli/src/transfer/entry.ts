@@ -74,6 +74,19 @@ export function isSameData({ data: a }: Entry, { data: b }: Entry): boolean {
   return a && b ? Buffer.compare(a, b) === 0 : !a && !b;
 }
 
+/** Remembers the ancestors of the current znode, while a tree is visited in order. */
+export class Ancestors {
+  readonly #open: Entry[] = [];
+
+  /** Makes this the current znode, and returns its parent if that was visited. */
+  visit(entry: Entry): Entry | undefined {
+    while (this.#open.length > 0 && !isBelow(entry.path, this.#open.at(-1)!.path)) this.#open.pop();
+    const last = this.#open.at(-1);
+    this.#open.push(entry);
+    return last?.path === parentOf(entry.path) ? last : undefined;
+  }
+}
+
 /** How many items a loop handles before it lets the event loop run. */
 const ITEMS_PER_TURN = 4_096;
 

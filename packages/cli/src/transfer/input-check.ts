@@ -33,6 +33,7 @@ export class InputCheck {
     // Unrelated trees often share the names of parents, such as `db`, and they always share a root.
     const isValue = !current?.sequence || Boolean(wanted.data?.length && current.data?.length);
     this.#hasCommonValue ||= current !== undefined && wanted.path !== '' && isValue;
+    if (this.#options.strict === false) return;
     const problem = wanted.data && this.#checkSyntax(path, wanted.data, this.#options.hideValues === true);
     if (problem && ++this.#problemCount <= PROBLEMS_SHOWN_MAX) this.#problems.push(problem);
   }
@@ -41,9 +42,9 @@ export class InputCheck {
   finish({ extra }: Totals): string[] {
     const more = this.#problemCount - this.#problems.length;
     const problems = more > 0 ? [...this.#problems, `${more} more values have syntax errors`] : this.#problems;
-    if (problems.length > 0 && this.#options.strict === true)
-      throw invalidInput('--strict', problems.join('; '), 'Correct the input.');
-    const notes = problems.map((problem) => `${problem}. --strict would refuse it.`);
+    if (problems.length > 0)
+      throw invalidInput('the input', problems.join('; '), 'Correct it. To store it as it is, add --no-strict.');
+    const notes: string[] = [];
     if (extra.count > 0) notes.push(`The input does not have ${extra.describe('znode')}: see --prune.`);
     const kept = this.#kept;
     if (kept.count > 0)

@@ -3,9 +3,26 @@
  * are newer than itself, and without them a lock gets two holders, or work is lost or repeated.
  */
 
-import { isRecipeParent, LAYOUTS, listChanges, type Policy } from '@zkl/client-sdk/internal';
+import {
+  isDoubtfulToken,
+  isJobChild,
+  isRecipeParent,
+  LAYOUTS,
+  listChanges,
+  type Policy,
+} from '@zkl/client-sdk/internal';
 import { callOptions, type Context } from '../framework/context.js';
-import { type Entry, forEachItem, isBelow, toAbsolute, toRelative, type Tree } from './entry.js';
+import {
+  Ancestors,
+  type Entry,
+  forEachItem,
+  isBelow,
+  nameOf,
+  parentOf,
+  toAbsolute,
+  toRelative,
+  type Tree,
+} from './entry.js';
 import { type Destination, pairs } from './plan.js';
 import type { Snapshot } from './snapshot.js';
 import { spooled } from './spool.js';
@@ -19,12 +36,36 @@ export const RECIPES = Object.entries(LAYOUTS).flatMap(([recipe, layout], at) =>
 );
 
 /**
- * Returns the snapshot, which needs its attributes, with `recipe` set where a layout recognizes the
- * znode. The marks are spooled, because a queue can have more items than fit into memory.
+ * Whether a znode is merely named `token`. A number that is no zxid is a fencing token only if it
+ * was written in one transaction with its existing parent, as by `fencedSet`.
  */
-export async function markRecipes(context: Context, source: Tree, snapshot: Snapshot): Promise<Destination & Tree> {
+export function isSetting(path: string, { data, mzxid }: Entry, parent: Entry | undefined): boolean {
+  return isDoubtfulToken(path, data) && (mzxid === undefined || mzxid !== parent?.mzxid || mzxid === parent.czxid);
+}
+
+/**
+ * Returns the snapshot, which needs its attributes and zxids, with `recipe` set where a layout
+ * recognizes the znode. The marks are spooled, because a queue can have more items than fit into
+ * memory.
+ *
+ * @param isExport - The source says which items and jobs there are, which a directory does not.
+ *   Queues and jobs are then marked only while clients work on them, as none does on a copy.
+ */
+export async function markRecipes(
+  context: Context,
+  source: Tree,
+  snapshot: Snapshot,
+  isExport: boolean,
+): Promise<Destination & Tree> {
   const { root, zxid } = snapshot;
   const deleted = await deletedAttributes(context, snapshot);
+  const ofJobs = new Set<string>();
+  /** The jobs that have an instance, and the queues that have a claimed item. */
+  const inUse = new Set<string>();
+  const isIdle = (path: string, recipe: string | undefined): boolean =>
+    recipe === 'queue'
+      ? !inUse.has(parentOf(parentOf(path)))
+      : ofJobs.has(path) && !inUse.has(path) && !inUse.has(parentOf(path));
   const tree = await spooled<Entry, Entry>(
     async (marks) => {
       const add = (path: string, recipe: string): void => {
@@ -32,17 +73,21 @@ export async function markRecipes(context: Context, source: Tree, snapshot: Snap
       };
       /** It is marked only if it has no children. Otherwise it stays or goes with them. */
       let parent: string | undefined;
+      const ancestors = new Ancestors();
       await forEachItem(pairs(source, snapshot), context.signal, ([wanted, current]) => {
         if (current === undefined) return;
+        const currentParent = ancestors.visit(current);
         const path = toAbsolute(root, current.path);
         const entry = deleted.has(path) ? { ...current, ...deleted.get(path) } : current;
         if (parent !== undefined && !isBelow(path, parent)) add(parent, PARENT);
         parent = entry.sequence && isRecipeParent(path, entry) ? path : undefined;
         // The value of an election's parent must not be cleared.
         if (parent !== undefined && entry.data?.length) add(parent, PARENT);
-        if (entry.ephemeral) return;
+        if (entry.ephemeral && isParentOfWorkers(nameOf(parentOf(path)))) inUse.add(parentOf(parentOf(path)));
+        if (entry.ephemeral || isSetting(path, entry, currentParent)) return;
         for (const { recipe, layout } of RECIPES) {
           layout(path, entry, (marked: string, policy: Policy) => {
+            if (recipe === 'schedule') ofJobs.add(marked);
             // A `token` that the input has too does not make its parent a fenced value.
             if (wanted === undefined || policy.kind !== 'latest' || !policy.isOverlay) add(marked, recipe);
           });
@@ -52,11 +97,19 @@ export async function markRecipes(context: Context, source: Tree, snapshot: Snap
     },
     function* (marks) {
       // A path keeps its first mark: `pairs` gives the others no znode.
-      for (const [entry, mark] of pairs(snapshot, marks))
-        if (entry) yield mark ? { ...entry, recipe: mark.recipe } : entry;
+      for (const [entry, mark] of pairs(snapshot, marks)) {
+        if (entry === undefined) continue;
+        const isKept = mark !== undefined && !(isExport && isIdle(toAbsolute(root, entry.path), mark.recipe));
+        yield isKept ? { ...entry, recipe: mark.recipe } : entry;
+      }
     },
   );
   return { ...tree, root, zxid };
+}
+
+/** Whether the ephemeral children of such a znode are a job's instances or a queue's claims. */
+function isParentOfWorkers(name: string): boolean {
+  return isJobChild(name) || name === 'claims';
 }
 
 /**

@@ -16,11 +16,12 @@ export const synchronizeOptions = [
   { flags: '--hide-values', summary: 'print only the paths of the differences, as for secrets' },
   {
     flags: '--strict',
-    summary: 'fail on a syntax error in *.json, *.yaml or *.yml, and on a file that git ignores; default: a note',
+    summary: 'fail on a syntax error in *.json, *.yaml or *.yml, and on a file that git ignores (the default)',
   },
+  { flags: '--no-strict', summary: 'store such files as they are' },
   {
     flags: '--prune',
-    summary: 'also delete the znodes that the input does not have, except ephemeral ones and those of recipes',
+    summary: 'also delete the znodes that the input does not have, except ephemeral ones and what recipes still need',
   },
   {
     flags: '--max-delete <n>',
@@ -29,7 +30,8 @@ export const synchronizeOptions = [
   },
   {
     flags: '--force',
-    summary: 'prune even at /, or with no value in common with the subtree; accept names that look the same',
+    summary:
+      'prune even at /, or with no value in common with the subtree; accept names that look the same; set job records and fencing tokens back',
   },
   {
     flags: '--base <zxid>',
@@ -42,6 +44,7 @@ export const synchronizeOptions = [
 /** The options that `cp` and `mv` share. */
 export const copyOptions = [
   { flags: '--overwrite', summary: 'merge into an existing subtree, and replace the values that differ' },
+  { flags: '--force', summary: 'with --overwrite, even set job records and fencing tokens back' },
   { flags: '--dry-run', summary: 'list the changes, and change nothing' },
   dropAcls,
 ] as const satisfies readonly OptionSpec[];

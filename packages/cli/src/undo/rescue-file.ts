@@ -49,7 +49,7 @@ export class RescueFile {
       const what = `cannot write ${this.#file}: ${(error as Error).message}`;
       throw refused('TEMPORARY_FILE', what, 'Free some space there, or set TMPDIR to another directory.');
     }
-    const line = commandLine(this.#context, ['import', this.#root, '--from-file', this.#file]);
+    const line = commandLine(this.#context, ['import', this.#root, '--no-strict', '--from-file', this.#file]);
     this.hint = ` If the change history is gone by then, run ${line}.`;
   }
 

@@ -10,13 +10,16 @@ import { isBelow, nameOf, toAbsolute } from '../../transfer/entry.js';
 import { refused } from '../../transfer/errors.js';
 import { plan, type Step } from '../../transfer/plan.js';
 import { readSubtree, requirePath, Source } from '../../transfer/read-source.js';
+import { RewindCheck } from '../../transfer/rewind-check.js';
 import { withSequences } from '../../transfer/sequences.js';
 import { RESUME_HINT, runPlan, type Totals } from '../../transfer/run-plan.js';
 import { copyOptions } from '../../transfer/transfer-options.js';
+import { requireNoHeldLock } from './held-locks.js';
 
 const moveOptions = [
   ...copyOptions,
   { flags: '--drop-quotas', summary: 'move znodes that have a quota, which is lost' },
+  { flags: '--break-locks', summary: 'move held locks of the redlock adapter, which can then get a second holder' },
 ] as const satisfies readonly OptionSpec[];
 
 type Options = OptionValues<typeof moveOptions>;
@@ -74,7 +77,8 @@ async function copy(
   const client = await context.connection.client();
   const { valueBytesMax } = await client.cluster.limits(callOptions(context));
   using source = await Source.read(context, from);
-  using destination = await readSubtree(context, to, { withAttributes: true });
+  using destination = await readSubtree(context, to, { withAttributes: true, withZxids: true });
+  const rewinds = new RewindCheck();
   const { style } = context.output;
   return await runPlan(context, {
     ...{ result: { command, from, to }, destination, options, beganMs },
@@ -84,10 +88,12 @@ async function copy(
       for (const step of plan([], source.snapshot, { prune: true }))
         yield { ...step, copy: toAbsolute(to, step.current!.path) };
     },
-    review: (totals) => {
+    inspect: (step) => rewinds.add(step),
+    review: async (totals) => {
       if (isMove) checkMovable(source, options);
+      if (isMove && options.breakLocks !== true) await requireNoHeldLock(context, [from]);
       if (options.overwrite !== true) checkVacant(totals, isMove, from, to);
-      return Promise.resolve(source.notes);
+      return [...source.notes, ...rewinds.finish(options)];
     },
     summary: () =>
       `${style.good(isMove ? 'moved' : 'copied')} ${countOf(source.count, 'znode', 'znodes')} from ${showName(from)} to ${showName(to)}`,

@@ -5,15 +5,21 @@ import { countOf } from '../../output/stat.js';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
 import type { OptionValues } from '../../framework/option-values.js';
 import { answer, callOptions, type Context, timed } from '../../framework/context.js';
-import { ephemeralWarnings } from './ephemeral-warnings.js';
+import { requireNoHeldLock } from './held-locks.js';
 import { attribution } from './register-commands.js';
 import { conditionOptions, toCondition } from './tree-commands.js';
 import { resolvePath } from '../../framework/znode-paths.js';
+
+const breakLocks = {
+  flags: '--break-locks',
+  summary: 'delete a subtree even if it has a held lock, which can then get a second holder',
+} as const satisfies OptionSpec;
 
 const rmOptions = [
   { flags: '-r, --recursive', summary: 'also delete all descendants' },
   { flags: '-R', summary: 'the same as -r' },
   { flags: '-f, --force', summary: 'ignore paths that do not exist' },
+  breakLocks,
 ] as const satisfies readonly OptionSpec[];
 
 type Options = OptionValues<typeof rmOptions> & OptionValues<typeof conditionOptions>;
@@ -27,11 +33,11 @@ export const deleteCommands: readonly CommandSpec[] = [
     teaches:
       'A znode that has children can be deleted only with -R. The whole subtree is then deleted ' +
       'atomically at one zxid, so readers never see a partly deleted subtree. That includes the ' +
-      'ephemeral znodes of other clients, and therefore their locks.',
+      'ephemeral znodes of other clients, so it refuses a subtree in which a lock is held.',
     examples: ['delete /app/config', 'delete /app/config --if-mzxid 1:5', 'delete -R /app'],
     argTypes: ['unresolvedZnode'],
     isWrite: true,
-    options: [{ flags: '-R, --recursive', summary: 'also delete all descendants' }, ...conditionOptions],
+    options: [{ flags: '-R, --recursive', summary: 'also delete all descendants' }, breakLocks, ...conditionOptions],
     run: (context, args, options) => remove(context, 'delete', args, options),
   }),
   defineCommand({
@@ -59,7 +65,7 @@ async function remove(context: Context, command: string, typed: readonly string[
   const isCovered = (path: string): boolean => !path.endsWith('/') && all.some((top) => path.startsWith(`${top}/`));
   let paths = recursive ? all.filter((path) => !isCovered(path)) : all;
   const client = await context.connection.client();
-  const warnings = recursive && !output.json ? await ephemeralWarnings(client, paths, context.signal) : [];
+  const warnings = recursive && options.breakLocks !== true ? await requireNoHeldLock(context, paths) : [];
   const call = { ...callOptions(context), ...toCondition(options) };
   while (paths.length > 0) {
     try {
@@ -72,7 +78,8 @@ async function remove(context: Context, command: string, typed: readonly string[
             `${output.style.good('deleted')} ${showName(paths[index] ?? '')}${count === 1 ? '' : `: ${countOf(count, 'znode', 'znodes')}`}`,
         ),
       );
-      return warnings.forEach((warning) => output.note(output.style.warn(warning)));
+      if (!output.json) for (const warning of warnings) output.note(output.style.warn(warning));
+      return;
     } catch (error) {
       if (options.force !== true || !isZklError(error, 'NO_NODE') || !paths.includes(error.path ?? '')) throw error;
       paths = paths.filter((path) => path !== error.path);

@@ -18,6 +18,7 @@ import { readSubtree, requirePath } from '../../transfer/read-source.js';
 import { markRecipes } from '../../transfer/recipe-marks.js';
 import { RecipeReport } from '../../transfer/recipe-report.js';
 import { Examples, progress } from '../../transfer/report.js';
+import { RewindCheck } from '../../transfer/rewind-check.js';
 import { RESUME_HINT, runPlan } from '../../transfer/run-plan.js';
 import { withSequences } from '../../transfer/sequences.js';
 import { changed } from '../../transfer/write-changes.js';
@@ -117,11 +118,13 @@ async function applyDirectory(
     valueBytesMax: await prepare(context, root),
     onRemark: (remark, file) => (remarks[remark] ??= new Examples()).add(file),
   });
-  if (options.strict === true && remarks.gitIgnored !== undefined) {
-    const problem = `git ignores ${remarks.gitIgnored.describe('file')}, which may hold secrets`;
-    throw invalidInput('--strict', problem, 'Leave such files out with --exclude, or add them to git.');
+  const { gitIgnored, ...others } = remarks;
+  if (gitIgnored !== undefined && options.strict !== false) {
+    const problem = `git ignores ${gitIgnored.describe('file')}, which may hold secrets`;
+    const hint = 'Leave such files out with --exclude, or add them to git. To store them anyway, add --no-strict.';
+    throw invalidInput(directory, problem, hint);
   }
-  const notes = Object.entries(remarks).map(([remark, files]) => describeRemark(remark as Remark, files));
+  const notes = Object.entries(others).map(([remark, files]) => describeRemark(remark as keyof typeof others, files));
   const result = { command: 'apply', directory, path: root };
   const isProtected = (path: string): boolean => isSkipped(path, filter);
   return await synchronize(context, { source, root, result, options, beganMs, notes, isProtected });
@@ -136,12 +139,10 @@ function excludePatterns(text: string): RegExp[] {
   return patterns.map((each) => glob('--exclude', each));
 }
 
-function describeRemark(remark: Remark, files: Examples): string {
+function describeRemark(remark: Exclude<Remark, 'gitIgnored'>, files: Examples): string {
   switch (remark) {
     case 'skipped':
       return `Skipped ${files.describe('hidden or backup file')}: see --all.`;
-    case 'gitIgnored':
-      return `Included ${files.describe('file')} that git ignores: see --exclude.`;
     case 'notText':
       return `Kept the bytes of ${files.describe('file')}, being binary or not UTF-8.`;
     case 'decomposed':
@@ -173,8 +174,8 @@ async function synchronize(context: Context, request: Request): Promise<number> 
   const at = options.base;
   const isImport = result.command === 'import';
   const prune = options.prune === true;
-  using destination = await readSubtree(context, root, { at, withAttributes: isImport || prune });
-  using marked = prune ? await markRecipes(context, source, destination) : undefined;
+  using destination = await readSubtree(context, root, { at, withAttributes: isImport || prune, withZxids: true });
+  using marked = prune ? await markRecipes(context, source, destination, isImport) : undefined;
   const compare = (state: Destination = marked ?? destination): Iterable<Step> =>
     plan(source, state, { prune, isProtected });
   /**
@@ -182,8 +183,8 @@ async function synchronize(context: Context, request: Request): Promise<number> 
    * different znodes would both succeed, and leave a mixture of their inputs.
    */
   const requireOnly = async (reviewed: ReadonlyMap<string, Step['kind']>, zxid?: bigint): Promise<void> => {
-    using later = await readSubtree(context, root, { at: zxid, withAttributes: prune });
-    using markedLater = prune ? await markRecipes(context, source, later) : undefined;
+    using later = await readSubtree(context, root, { at: zxid, withAttributes: prune, withZxids: true });
+    using markedLater = prune ? await markRecipes(context, source, later, isImport) : undefined;
     await forEachItem(compare(markedLater ?? later), context.signal, (step) => {
       // The deletion of a parent fails by itself if it has a new child.
       if (!isWrite(step) || reviewed.has(step.path) || reviewed.get(parentOf(step.path)) === 'delete') return;
@@ -193,6 +194,7 @@ async function synchronize(context: Context, request: Request): Promise<number> 
   };
   const check = new InputCheck(root, options, await loadSyntaxCheck());
   const recipes = new RecipeReport();
+  const rewinds = new RewindCheck();
   const reviewed = new Map<string, Step['kind']>();
   const reviewHint = `Review the differences with --dry-run, then run the command again${at === undefined ? '' : ' with the new zxid'}.`;
   return await runPlan(context, {
@@ -201,11 +203,12 @@ async function synchronize(context: Context, request: Request): Promise<number> 
     steps: () => (isImport ? withSequences(compare()) : compare()),
     inspect: (step) => {
       check.add(step);
+      rewinds.add(step);
       if (prune) recipes.add(step);
       if (at !== undefined && isWrite(step) && step.kind !== 'advance') reviewed.set(step.path, step.kind);
     },
     review: async (totals) => {
-      const notes = [...request.notes, ...recipes.notes(isImport), ...check.finish(totals)];
+      const notes = [...request.notes, ...recipes.notes(isImport), ...check.finish(totals), ...rewinds.finish(options)];
       if (at === undefined) return notes;
       await requireOnly(reviewed).catch((error: unknown) => {
         // Only `--prune` promises that the whole subtree equals the input afterwards.

@@ -10,6 +10,7 @@ import { formatZxid } from '../../base/zxid.js';
 import { type CommandSpec, defineCommand } from '../../framework/command.js';
 import { answer, callOptions, type Context, timed } from '../../framework/context.js';
 import { keepUntilInterrupted, sessionTimeoutOption, useSession } from '../../framework/own-session.js';
+import { requireNoHeldLock } from './held-locks.js';
 import { attribution } from './register-commands.js';
 import { resolvePath } from '../../framework/znode-paths.js';
 import { readArguments, readLines, type TransactionLine, transactionUsage } from '../../framework/transaction-text.js';
@@ -41,6 +42,7 @@ export const transactionCommand: CommandSpec = defineCommand({
   run: async (context, args, options) => {
     const lines =
       args.length > 0 ? readArguments(args, (path, use) => resolvePath(context, path, use)) : await readInput(context);
+    await requireNoHeldLock(context, [...new Set(lines.flatMap(({ guardedSubtree }) => guardedSubtree ?? []))]);
     const ephemeral = lines.some(({ isEphemeral }) => isEphemeral);
     const session = ephemeral ? await useSession(context, options) : undefined;
     const { result, elapsedMs } = await timed(() => send(session ?? context.connection, lines, callOptions(context)));

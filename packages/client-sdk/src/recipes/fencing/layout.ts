@@ -15,6 +15,19 @@ function parseToken(value: Value): { token: bigint; isExternal: boolean; hasMove
   return { token: BigInt(text), isExternal: text.startsWith('+'), hasMoved: /^0\d/.test(text) };
 }
 
+/** Whether a znode is named like a fencing token, but has a number that no cluster has issued. */
+export function isDoubtfulToken(path: string, value: Value): boolean {
+  const stored = path.endsWith(TOKEN) ? parseToken(value) : undefined;
+  return stored !== undefined && !stored.isExternal && stored.token <= ZXID_MIN;
+}
+
+function isLowerToken(now: Value, next: Value): boolean {
+  const [highest, other] = [parseToken(now), parseToken(next)];
+  if (highest === undefined || other === undefined) return highest !== undefined;
+  // A token that has replaced a copied one is later than all tokens of the other cluster.
+  return highest.hasMoved === other.hasMoved ? other.token < highest.token : highest.hasMoved;
+}
+
 /** The token's change, if the write is one of `fencedSet`. */
 function tokenChangeOf({ write }: ZnodeChange): ZnodeChange | undefined {
   const [value, token] = write;
@@ -26,6 +39,7 @@ const HIGHEST_TOKEN: KeepLatest = {
   kind: 'latest',
   value: 'independent',
   guardsParent: true,
+  isRewind: isLowerToken,
   ifForgotten: 'earlier',
   attributionOf(change, { kept }) {
     const [highest, next] = [parseToken(kept), parseToken(change.after)];

@@ -74,6 +74,8 @@ export interface KeepLatest {
   readonly value: 'fixed' | 'progress' | 'independent';
   /** Undefined for the usual answer: `recipe` for a creation or an expiry, or else `other`. */
   readonly attributionOf?: (change: ZnodeChange, context: ChangeContext) => Attribution | undefined;
+  /** Whether `next` is an earlier state than `now`, which only a forced import or copy writes. */
+  readonly isRewind?: (now: Value, next: Value) => boolean;
   /** It restricts the use of its parent, so both are created in one transaction. */
   readonly guardsParent?: boolean;
   /**

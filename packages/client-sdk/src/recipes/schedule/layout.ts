@@ -16,12 +16,33 @@ function recordOf(value: Value): JobRecord | undefined {
     : undefined;
 }
 
+/** How far a job has got: its plan, then its last attempt, then what has become of that attempt. */
+function progressOf({ plannedAt = 0, current, runs }: JobRecord): number[] {
+  const startedAt = Math.max(0, ...[current, ...runs].map((run) => run?.startedAt ?? 0));
+  // A retry that an operator has asked for follows an outcome, although it has not started yet.
+  const hasOutcome = current === undefined || (current.isRetry === true && current.startedAt === undefined);
+  return [plannedAt, startedAt, hasOutcome ? 2 : current.token === undefined ? 1 : 0];
+}
+
+function isEarlierRecord(nowValue: Value, nextValue: Value): boolean {
+  const [now, next] = [recordOf(nowValue), recordOf(nextValue)];
+  if (now === undefined || next === undefined) return now !== undefined;
+  // After a step of the clock, the later record has the earlier times.
+  const step = next.clockStep;
+  if (step?.isAccepted === true && now.clockStep?.isAccepted !== true && step.from >= (now.plannedAt ?? 0))
+    return false;
+  const before = progressOf(now);
+  const differences = progressOf(next).map((value, index) => value - before[index]!);
+  return (differences.find((difference) => difference !== 0) ?? 0) < 0;
+}
+
 /** An older record would run its times again. */
 const RECORD: KeepLatest = {
   kind: 'latest',
   value: 'progress',
   // An empty value starts a new record.
   ifForgotten: 'empty',
+  isRewind: isEarlierRecord,
   attributionOf({ type, after }, { kept }) {
     const record = recordOf(after);
     if (record === undefined) return 'other';

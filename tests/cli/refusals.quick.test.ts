@@ -1,0 +1,106 @@
+/** A command that would give a lock two holders, or repeat a run, refuses and changes nothing. */
+import { join } from 'node:path';
+import { createClient, fencedGet, fencedSet, Lock } from '@zkl/client-sdk';
+import { Redlock } from '@zkl/redlock';
+import { afterAll, describe, expect, test } from 'vitest';
+import { Cleanup } from '../support/cleanup.js';
+import { startSite } from './transfer-site.js';
+
+const cleanup = new Cleanup();
+const site = await startSite(cleanup);
+const { client } = site;
+afterAll(() => cleanup[Symbol.asyncDispose]());
+
+/** Runs a command that must be refused, and then again with the flag that forces it. */
+async function expectRefused(root: string, words: string[], code: string, flag: string): Promise<void> {
+  const before = await site.dump(root);
+  const { code: exitCode, stdout, stderr } = await site.run(words);
+  expect([exitCode, stdout + stderr]).toEqual([1, expect.stringContaining(code)]);
+  expect(await site.dump(root)).toEqual(before);
+  expect(await site.run([...words, flag])).toMatchObject({ code: 0 });
+}
+
+describe('a held lock', () => {
+  test.for(['delete -R %', 'delete -R % --json', 'rm -rf /missing %', 'txn delete % -R'])(
+    'stops `%s`',
+    async (line) => {
+      const root = await site.tree({ a: '1' });
+      await using session = await client.session();
+      await new Lock(session, `${root}/locks/a`).acquire();
+      await expectRefused(root, line.replace('%', root).split(' '), 'LOCK_HELD', '--break-locks');
+      expect(await client.exists(root)).toBeUndefined();
+    },
+  );
+
+  test.for(['rm -r %', 'mv % %-moved'])('of the redlock adapter stops `%s`', async (line) => {
+    const root = await site.tree({ app: null });
+    await using own = createClient({ endpoints: [site.endpoint], chroot: `${root}/app` });
+    await new Redlock([own]).acquire(['payout'], 600_000);
+    await expectRefused(root, line.replaceAll('%', root).split(' '), 'LOCK_HELD', '--break-locks');
+    expect(await client.exists(root)).toBeUndefined();
+  });
+
+  test('stops nothing beside it, or after its release', async () => {
+    const root = await site.tree({ lock: null, 'lock-settings': '1' });
+    await using session = await client.session();
+    const handle = await new Lock(session, `${root}/lock`).acquire();
+    expect((await site.run(['rm', '-r', `${root}/lock-settings`])).code).toBe(0);
+    await handle.release();
+    expect((await site.run(['rm', '-r', root])).code).toBe(0);
+  });
+});
+
+describe.for(['import', 'cp', 'mv'])('`%s` over an existing subtree', (command) => {
+  async function transfer(from: string, to: string): Promise<string[]> {
+    if (command !== 'import') return [command, from, to, '--overwrite'];
+    const file = join(site.directory, `${from.slice(1)}.json`);
+    await site.run(['export', from, '--to-file', file]);
+    return ['import', to, '--from-file', file];
+  }
+
+  const record = (fields: object) => JSON.stringify({ format: 1, cron: '* * * * *', runs: [], ...fields });
+  const run = { scheduledAt: 60, attempts: 1, startedAt: 61 };
+  const failed = [{ ...run, outcome: 'failed' }];
+
+  test.for([
+    ['plan', 'job', record({ plannedAt: 0 }), record({ plannedAt: 60 })],
+    ['start', 'job', record({ dueAt: 60 }), record({ current: { ...run, token: '1' } })],
+    ['failed attempt', 'job', record({ current: { ...run, token: '1' } }), record({ current: run })],
+    ['outcome', 'job', record({ current: run }), record({ runs: failed })],
+    ['first record', 'job', '', record({})],
+    ['token', 'token', '4294967300', '4294967301'],
+    ['token of another cluster', 'token', '+7', '+8'],
+    ['replacement of a copied token', 'token', '9000000000', '04294967300'],
+  ] as const)('moves forward, but not back to before a %s', async ([, name, earlier, later]) => {
+    const root = await site.tree({ [name]: earlier, host: 'a' });
+    expect((await site.run(await transfer(await site.tree({ [name]: later }), root))).code).toBe(0);
+    const words = await transfer(await site.tree({ [name]: earlier, host: 'b' }), root);
+    const dry = await site.run([...words, '--dry-run']);
+    expect([dry.code, dry.stderr]).toEqual([0, expect.stringContaining('will require --force')]);
+    await expectRefused(root, words, 'REWIND_REFUSED', '--force');
+    expect(await site.dump(root)).toEqual({ '.': null, [name]: earlier, host: 'b' });
+  });
+
+  test.for([
+    ['a setting that is named token', 'token', '123456', '100'],
+    ['a retry', 'job', record({ runs: failed }), record({ runs: failed, current: { attempts: 0, isRetry: true } })],
+    [
+      'a step of the clock',
+      'job',
+      record({ plannedAt: 90 }),
+      record({ plannedAt: 10, clockStep: { from: 90, to: 10, isAccepted: true } }),
+    ],
+  ] as const)('does not take %s for a step back', async ([, name, now, next]) => {
+    const root = await site.tree({ [name]: now });
+    expect((await site.run(await transfer(await site.tree({ [name]: next }), root))).code).toBe(0);
+    expect(await site.dump(root)).toEqual({ '.': null, [name]: next });
+  });
+
+  test('keeps refusing the holder of a small token', async () => {
+    const root = await site.tree({ last: '0' });
+    await fencedSet(client, `${root}/last`, '2', 2n);
+    const words = await transfer(await site.tree({ last: '1', 'last/token': '1' }), root);
+    expect((await site.run(words)).stderr).toContain('REWIND_REFUSED');
+    await expect(fencedGet(client, `${root}/last`, 1n)).rejects.toMatchObject({ code: 'BAD_VERSION' });
+  });
+});
