@@ -203,8 +203,9 @@ it('`undo --by` takes the authors from a followed directory, and the later chang
   await catchUp(client, directory);
   await client.set('/a/c', 'corrected');
   const { stderr } = await run(['history', '/a', '-R', '--from', directory]);
-  const [, at = '', by = ''] = /1 set, 1 deleted .* --at (\S+) .* --by (\S+)/.exec(stderr) ?? expect.fail(stderr);
+  const [, at = '', to = '', by = ''] =
+    /1 set, 1 deleted .* --at (\S+) --to (\S+) --by (\S+)/.exec(stderr) ?? expect.fail(stderr);
   expect(by).toBe(hex(culprit.id));
-  expect((await run(['undo', '/a', '--from', directory, '--at', at, '--by', by])).code).toBe(4);
+  expect((await run(['undo', '/a', '--from', directory, '--at', at, '--to', to, '--by', by])).code).toBe(4);
   expect(await dump('/a')).toEqual({ '.': null, b: 'old', c: 'corrected' });
 });
