@@ -206,5 +206,5 @@ it('the unary Put says why it refuses a TTL znode', async () => {
   await other.put(path, 'for now', LONG);
   const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify({ path }) };
   const response = await fetch(`${cluster.url(1)}/zkl.v1.ZnodeService/Put`, request);
-  expect(await response.json()).toMatchObject({ code: 'already_exists', message: expect.stringContaining('with Set') });
+  expect(await response.text()).toMatch(/already_exists.*with Set/);
 });

@@ -172,14 +172,8 @@ export class Model {
         return this.#setAcl(command, now);
       case 'registerWrite':
         return this.#writeRegister(command.value, now);
-      case 'registerGuess': {
-        const node = this.nodes.get('/zkl/register');
-        const matched = sameBytes(node?.data, command.value);
-        this.guesses += 1;
-        this.hits += matched ? 1 : 0;
-        const version = node === undefined ? 0 : node.stat.version + 1;
-        return { kind: 'guessed', zxid, matched, version, leader: now.leader };
-      }
+      case 'registerGuess':
+        return this.#guessRegister(command.value, now);
       case 'transaction':
         return this.#transact(command, now);
       case 'put':
@@ -475,6 +469,15 @@ export class Model {
       return results[i] ?? { kind: 'error', zxid, code: 'RUNTIME_INCONSISTENCY', path };
     });
     return { kind: 'transaction', zxid, branch, committed, results: shown };
+  }
+
+  #guessRegister(value: Uint8Array, { zxid, leader }: Now): Result {
+    const node = this.nodes.get('/zkl/register');
+    const matched = sameBytes(node?.data, value);
+    this.guesses += 1;
+    this.hits += matched ? 1 : 0;
+    const version = node === undefined ? 0 : node.stat.version + 1;
+    return { kind: 'guessed', zxid, matched, version, leader };
   }
 
   #writeRegister(value: Uint8Array, now: Now): Result {
