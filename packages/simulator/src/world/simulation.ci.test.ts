@@ -43,6 +43,19 @@ it("a burst that fills a mirror's buffer does not leave it behind at a handover"
   for (const seed of [1_272, 1_212_000_112]) expect(await pass([seed], options)).toContain('handover: barrier');
 });
 
+it('a znode that a put has renewed lives its whole TTL again', async () => {
+  const override = {
+    ttls: true,
+    levels: true,
+    upgrades: false,
+    clients: 3,
+    safetyMs: 2_000,
+    operatorErrors: [],
+    finalScenario: undefined,
+  };
+  expect(await pass([1, 2, 3], { override })).toContain('time to live renewed');
+});
+
 it('a write that was given up takes effect before the next write and handover, or never', async () => {
   const reached = await pass([5, 14, 15], { override: { ...WITHOUT_WORKLOAD, finalScenario: 'givenUpWrites' } });
   const stalls = ['write stalled in a connection', 'write stalled in a follower'];

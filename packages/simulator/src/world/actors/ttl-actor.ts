@@ -25,7 +25,7 @@ async function watchOne(client: WorldClient, path: string, ttlMs: number): Promi
   const made = await attempt(client, () => client.client.create(path, null, { mode: 'ttl', ttlMs }));
   if (made === undefined) return;
   for (let looks = random.between(1, 8); looks > 0 && !stopping.signal.aborted; looks--) {
-    await client.sleep(random.below(600));
+    await client.sleep(random.below(random.pick([20, 600])));
     const [askedAt, renews] = [client.now, random.chance(0.3)];
     // Below feature level 8 the put fails, and changes nothing.
     const wasGone = await attempt(client, async () =>
