@@ -1,6 +1,7 @@
 import { OPEN_ACL, type Command, type TransactionOperation } from '@zkl/wire';
 import { IMPLICIT_MARKER } from '@zkl/wire/internal';
 import { describe, expect, it } from 'vitest';
+import { ChangeHistory } from '../history/change-history.js';
 import { bytesOf, Feeder } from '../testing/blocks.js';
 import { stream } from '../testing/dump.js';
 import { codeOf, create, digestAfter, get, isThere, remove, set } from '../testing/shorthands.js';
@@ -162,6 +163,20 @@ describe('from feature level 8, a container that was created at level 6', () => 
       expect(feeder.machine.digest).toBe(unchanged);
     },
   );
+
+  it('has the set that made it persistent archived, so that locks do not displace it', () => {
+    const history = new ChangeHistory({ changesMax: 40, bytesMax: 65_536 });
+    const feeder = new Feeder({ history });
+    feeder.raiseLevel(6);
+    feeder.apply(container('/a'));
+    feeder.raiseLevel(8);
+    feeder.apply(setTo('mine'));
+    const { counter } = feeder;
+    const tags = { session: feeder.open() };
+    for (let i = 0; i < 30; i++)
+      feeder.send(transaction({ ...create('/a/x'), mode: 'ephemeral' }, remove('/a/x')), tags);
+    expect(Array.from(history.archivedOf(bytesOf('/a')), (change) => change.counter)).toEqual([counter]);
+  });
 
   it('is in a snapshot as it was when the snapshot began', async () => {
     const [{ feeder }, copy] = [held('mine'), new Feeder()];

@@ -311,14 +311,11 @@ export class TreeWriter {
       return this.refuse('QUOTA_EXCEEDED', reader, moment);
     }
     const recorder = this.#recorder;
-    if (recorder === undefined) store.setData(node, bytes, dataStart, dataLength, moment);
-    else {
-      const path = this.#at(bytes, reader.pathStart, reader.pathEnd);
-      recorder.beforeSet(node, path, bytes, dataStart, dataLength, moment);
-      store.setData(node, bytes, dataStart, dataLength, moment);
-      recorder.set(node);
-    }
+    recorder?.beforeSet(node, this.#at(bytes, reader.pathStart, reader.pathEnd), bytes, dataStart, dataLength, moment);
+    store.setData(node, bytes, dataStart, dataLength, moment);
+    // The kind must be final, because the history archives only the changes of persistent znodes.
     this.#keepSetValue(node);
+    recorder?.set(node);
     return node;
   }
 
