@@ -333,6 +333,20 @@ export const DRILLS: Record<ProblemName, (site: DrillSite) => Promise<Incident>>
     };
   },
 
+  async ZklMayBootstrap(site) {
+    await site.serve(3, '--initial-cluster-state', 'always');
+    expect((await site.zkl('members')).stderr).toContain('ZklMayBootstrap');
+    return {
+      expected: { servers: [1, 2, 3], message: /still "always"/ },
+      repair: async (problem) => {
+        for (const id of problem.servers) {
+          await site.paste(problem, 'zkl status --wait');
+          await site.restart(id, '--initial-cluster-state', 'existing');
+        }
+      },
+    };
+  },
+
   async ZklLevelBehind(site) {
     const cluster = await planCluster(site.cleanup, 1);
     site.endpoints = cluster.endpoints;

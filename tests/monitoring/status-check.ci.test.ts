@@ -175,6 +175,18 @@ it('fails without a server whatever is ignored, and rejects an unknown name', as
   expect(unknown.stderr).toContain('no problem named "toString"');
 });
 
+it.each([
+  ['always', true],
+  ['unanimous', false],
+  ['auto', false],
+] as const)('with initialClusterState %s, ZklMayBootstrap is reported: %s', async (initialClusterState, isReported) => {
+  await using cleanup = new Cleanup();
+  const cluster = await planCluster(cleanup, 1, { initialClusterState });
+  await cluster.serve([1]);
+  const { stdout } = await zkl(['status', '--check', '--endpoints', cluster.endpoints.join(',')]);
+  expect(stdout.includes('ZklMayBootstrap')).toBe(isReported);
+});
+
 it('`--check` finds a full disk that is too slow for the first overview', async () => {
   await using cleanup = new Cleanup();
   const { baseUrl } = await startServer(cleanup);

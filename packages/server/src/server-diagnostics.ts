@@ -16,6 +16,7 @@ const REFUSALS_MAX = 10;
 /** Returns a function that collects the facts in which `zkl status` looks for problems. */
 export function diagnosticsReader(context: RunContext, layers: DataLayers): () => Promise<Diagnostics> {
   const { options, dependencies, logStore, owners } = context;
+  const isForDevelopment = dependencies.isForDevelopment === true;
   const disk = new LatestResult(async () => {
     // A store that replaces the data directory may be in memory, or in a simulation.
     const space = dependencies.openStore ? undefined : await diskSpaceOf(options.dataFolder).catch(() => undefined);
@@ -39,7 +40,8 @@ export function diagnosticsReader(context: RunContext, layers: DataLayers): () =
       inodes: space?.inodes ?? 0,
       directoryFault,
       pendingWriteMs: logStore.pendingWriteMs ?? 0,
-      isForDevelopment: dependencies.isForDevelopment === true,
+      unsafeClusterState: options.initialClusterState === 'always' && !isForDevelopment ? 'always' : '',
+      isForDevelopment,
       stateDiverged: isTroubled(context.stateMemory),
       authorityExpiresAtMs: context.tls().authorityExpiresAtMs ?? 0,
       refusals,

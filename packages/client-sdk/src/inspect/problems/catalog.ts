@@ -75,6 +75,9 @@ export const PROBLEMS = {
   ZklPoliciesDiffer: warning(
     'Give all servers the same auth.policyFile. A server reloads that file within 10 s, and one that runs without a policy needs a restart.',
   ),
+  ZklMayBootstrap: warning(
+    'Set initialClusterState to existing on those servers (--initial-cluster-state existing, or ZKL_INITIAL_CLUSTER_STATE=existing). Restart them one at a time, and run `zkl status --wait` before each restart.',
+  ),
   ZklLevelBehind: warning(
     'Upgrade the servers that run an earlier release. Once you will not roll back, run `zkl level --now`.',
   ),

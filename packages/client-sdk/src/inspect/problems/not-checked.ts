@@ -26,6 +26,7 @@ const OF_DIAGNOSTICS: readonly ProblemName[] = [
   'ZklDiskHangs',
   'ZklDiskFillsUp',
   'ZklFollowerLags',
+  'ZklMayBootstrap',
   'ZklClientLimited',
   'ZklInodesRunOut',
   'ZklOverloaded',

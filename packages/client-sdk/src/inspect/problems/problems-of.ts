@@ -90,6 +90,7 @@ function findAll(facts: ClusterFacts): Found[] {
     ),
     ...leaderChanges(facts.reports),
     ...dataSize(facts.reports),
+    ...bootstrap(facts.reports),
     ...levelBehind(facts),
     ...(typeof data === 'string' ? [] : inData(data)),
   ];
@@ -254,6 +255,15 @@ function dataSize(reports: readonly ServerReport[]): Found[] {
   const servers = reports.filter(({ dataBytesMax }) => dataBytesMax === limit).map(({ serverId }) => serverId);
   const message = `the data takes ${bytes(used)} of ${bytes(limit)}: writes beyond that limit are rejected`;
   return [{ name: 'ZklMemoryFillsUp', servers, message }];
+}
+
+function bootstrap(reports: readonly ServerReport[]): Found[] {
+  const unsafe = reports.filter(({ diagnostics }) => diagnostics?.unsafeClusterState === 'always');
+  if (unsafe.length === 0) return [];
+  const servers = unsafe.map(({ serverId }) => serverId).sort((a, b) => a - b);
+  const risk = 'after a loss of data directories, an empty majority would start a second cluster';
+  const message = `initialClusterState is still "always" on ${named(servers)}: ${risk}`;
+  return [{ name: 'ZklMayBootstrap', servers, message }];
 }
 
 /** A level that rises by itself is no problem, and a member that is away is one of its own. */
