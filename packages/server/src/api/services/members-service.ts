@@ -76,9 +76,7 @@ export function listMembers({ options, replica, ownPort }: MembersServiceDepende
   const isLeading = counting.length > 0;
   const members = list.members.map(({ id, address, wantsVote }): MessageInitShape<typeof MemberSchema> => {
     const isSelf = id === selfId;
-    const mayBootstrap = isSelf
-      ? options.initialClusterState !== 'existing'
-      : transport.infoOf(id)?.mayBootstrap === true;
+    const mayBootstrap = isSelf ? identity.mayBootstrap : transport.infoOf(id)?.mayBootstrap === true;
     const lagBytes = BigInt(status.peers.find((peer) => peer.id === id)?.lagBytes ?? 0);
     const silentMs = BigInt(isSelf ? 0 : (node.silentMs(id) ?? 0));
     return {

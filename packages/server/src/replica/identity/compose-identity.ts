@@ -6,7 +6,10 @@ import { UuidAssigner, type UuidAssignerDependencies } from './uuid-assigner.js'
 /** Connects a `ClusterIdentity` to the consensus node and the transport. */
 export function composeIdentity(
   { options, logger, logStore, membership, state, levelMax, node, transport }: ReplicaCore,
-  dependencies: Pick<ClusterIdentityOptions, 'delays' | 'digests' | 'onConflict' | 'onFatal' | 'resync'>,
+  dependencies: Pick<
+    ClusterIdentityOptions,
+    'delays' | 'digests' | 'onConflict' | 'onFatal' | 'restartsAsExisting' | 'resync'
+  >,
 ): ClusterIdentity {
   const identity = new ClusterIdentity({
     ...dependencies,

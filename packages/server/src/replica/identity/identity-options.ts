@@ -20,6 +20,8 @@ export interface ClusterIdentityOptions {
   readonly digests: () => readonly StatePoint[];
   /** The highest feature level that this release supports. */
   readonly levelMax: number;
+  /** The launcher sets `initialClusterState: existing` at the next start. Default: false. */
+  readonly restartsAsExisting?: boolean;
   readonly delays?: IdentityDelays | undefined;
   /** The consensus node's status. Undefined until the node takes part in elections. */
   readonly status: () => NodeStatus | undefined;
