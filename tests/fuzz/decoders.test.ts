@@ -31,7 +31,7 @@ const EXEMPT: Readonly<Record<string, string>> = {
   'packages/cli/src/transfer/moment.ts': "passes an option's text to the parser of --until",
   'packages/cli/src/commands/schedules/schedules-commands.ts':
     'one pattern and Date.parse; any other text is a usage error',
-  'packages/cli/src/undo/by-author.ts': 'one anchored pattern; any other text is a usage error',
+  'packages/cli/src/undo/selection.ts': 'one anchored pattern; any other text is a usage error',
   'packages/cli/src/undo/recipe-znodes.ts': 'JSON.parse of a value; any failure means that it is no job record',
   'packages/server/src/backup/restore/remote/serve-sources.ts':
     'JSON.parse of a request that has proved the peer secret; any failure becomes one error',

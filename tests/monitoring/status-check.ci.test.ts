@@ -91,7 +91,7 @@ it('a remedy names the cluster and the credentials that the flags named', async 
     zkl(flags, { stdin: 'status\n' }),
   ]);
   expect(status.stderr).toContain(`\`zkl clients ${flags.join(' ')}\``);
-  expect(history.stderr).toContain(` ${flags.join(' ')}\` restores the subtree`);
+  expect(history.stderr).toContain(` ${flags.join(' ')}\` lists the last changes`);
   expect(shell.stderr).toContain('`zkl clients`');
 });
 

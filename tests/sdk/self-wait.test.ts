@@ -13,6 +13,7 @@ import {
   type Session,
 } from '@zkl/client-sdk';
 import { afterAll, afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { abandonHandles } from '../support/cleanup.js';
 import { Cluster } from '../support/cluster.js';
 import { RARELY } from '../support/stored-job.js';
 import { PATIENCE_MS, until } from '../support/until.js';
@@ -148,7 +149,10 @@ it.each([
   const term = second.next();
   await untilEntries('/a', 2);
   if (state === 'has finished') await first.return();
-  if (state === 'has a closed client') await old.close();
+  if (state === 'has a closed client') {
+    abandonHandles(old);
+    await old.close();
+  }
   expect(await reports()).toHaveLength(count);
   await Promise.all([first.return(), term, second.return()]);
 });

@@ -59,20 +59,22 @@ it.for<[string, (client: Client) => Promise<unknown>]>([
 });
 
 it(
-  'a session opens, and takes and releases a lock, while the data connection is blocked',
+  'a session opens and takes a lock while the data connection is blocked, and releases it after the blocked write',
   { tags: 'slow' },
   async () => {
     const { client, sockets } = observedClient();
     await client.exists('/');
     sockets[0]!.cork();
     const writing = client.create('/delayed');
-    await eventually(
-      'the lock',
-      withLock(client, '/blocked/lock', () => undefined, { sessionTimeoutMs: 8_000 }),
-    );
-    expect(await (await client.session()).exists('/delayed')).toBeUndefined();
+    let hasRun = false;
+    const locking = withLock(client, '/blocked/lock', () => void (hasRun = true), { sessionTimeoutMs: 8_000 });
+    await until('the lock', () => hasRun);
+    const session = await client.session();
+    expect(await session.exists('/delayed')).toBeUndefined();
+    expect(await session.exists('/blocked/lock')).toMatchObject({ numChildren: 1 });
     sockets[0]!.uncork();
-    await writing;
+    await eventually('the release', Promise.all([writing, locking]));
+    expect((await session.exists('/blocked/lock'))?.numChildren ?? 0).toBe(0);
   },
 );
 

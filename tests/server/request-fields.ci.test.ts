@@ -64,8 +64,11 @@ function readFields(): Set<string> {
   return read;
 }
 
+/** Clients must send these, because servers of the previous release read them. */
+const FOR_PREVIOUS_RELEASE = ['AttachHello.codes', 'AttachHello.handlesRollback'];
+
 it('the server reads every field of every request', () => {
   const [fields, read] = [requestFields(), readFields()];
   expect(fields).toContain('CreateRequest.path');
-  expect(fields.filter((field) => !read.has(field))).toEqual([]);
+  expect(fields.filter((field) => !read.has(field))).toEqual(FOR_PREVIOUS_RELEASE);
 });

@@ -34,7 +34,14 @@ describe('a write of the console', () => {
     ];
     await replaceValue(client, '/a', reviewed, NEW);
     await deleteZnode(client, '/a', reviewed);
-    expect(steps).toEqual([...conditions, ['set', '/a', NEW], ...conditions, ['delete', '/a']]);
+    expect(steps).toEqual([
+      ...conditions,
+      ['set', '/a', NEW],
+      ['otherwise'],
+      ...conditions,
+      ['delete', '/a'],
+      ['otherwise'],
+    ]);
   });
 
   it.each([
