@@ -150,7 +150,7 @@ describe('transactions', () => {
     const unless = ['txn', 'compare value /t = other', 'set /t y'];
     const lost = await one(unless);
     expect([lost.code, lost.stdout]).toEqual([1, '']);
-    expect(lost.stderr).toMatch(/^BAD_VERSION {2}a comparison was false.*\n {2}effect {2}none/);
+    expect(lost.stderr).toMatch(/^BAD_VERSION {2}a comparison was false.*\n {2}effect {2}none.*\n {2}to do .*`else`/);
     expect((await one([...unless, '--json'])).json()).toMatchObject([
       { ok: false, committed: false, error: { code: 'BAD_VERSION' } },
     ]);

@@ -35,6 +35,7 @@ describe('a recipe refuses options that it does not have', () => {
     ['acquire', both, () => new ReadWriteLock(session, '/a').acquireRead(wrong)],
     ['acquire', both, () => new MultiLock(session, ['/a']).acquire(wrong)],
     ['acquire', both, () => new Semaphore(session, '/a', 1).acquire(wrong)],
+    ['tryAcquire', 'signal\\.$', () => new Lock(session, '/a').tryAcquire(wrong)],
     ['withLock', both, () => withLock(client, '/a', work, wrong)],
     ['lockHolder', both, () => lockHolder(client, '/a', wrong)],
     ['LeaderElection', 'data', () => new LeaderElection(session, '/a', wrong)],

@@ -128,6 +128,9 @@ async function show(
       `${style.bad(code)}  ${hasNoBranch ? 'a comparison was false, and there is no `else`' : `a step${ofBranch} failed`}`,
       ...lines(style),
       `  ${style.quiet('effect')}  ${effect}`,
+      ...(hasNoBranch
+        ? [`  ${style.quiet('to do')}   To accept this outcome, end the transaction with \`else\`.`]
+        : []),
     ].join('\n');
   });
   return EXIT_FAILED;

@@ -25,13 +25,17 @@ export function checkCallOptions(call: string, options: unknown, names: readonly
  */
 export function checkTryArguments(call: string, options: object, extra: unknown): void {
   checkArguments(`${call}(options)`, options, extra);
-  if ((options as { readonly timeoutMs?: unknown } | null)?.timeoutMs !== undefined)
+  // A signal handler gets the name of the signal.
+  if (typeof options !== 'object') return;
+  const { timeoutMs, ...others }: { readonly timeoutMs?: unknown } = { ...options };
+  if (timeoutMs !== undefined)
     throw badArguments(
       `${call} does not wait, so it has no option "timeoutMs"`,
       `Call ${call.replace('tryA', 'a')}({ timeoutMs }), which throws a TimeoutError`,
     );
-  // A signal handler gets the name of the signal.
-  if (typeof options === 'object') checkCallOptions(call, options, []);
+  // The error of `checkCallOptions` would list `timeoutMs` as valid.
+  onlyKnown(call, others, ['signal']);
+  checkCallOptions(call, options, []);
 }
 
 /**

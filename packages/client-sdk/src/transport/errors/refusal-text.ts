@@ -64,7 +64,7 @@ export function refusalText(
   if (command === 'putWithTtl' && code === 'NODE_EXISTS')
     return {
       message: `The znode ${path} has another TTL, or none`,
-      hint: "A znode's kind and TTL are fixed. Delete it first, or choose another path",
+      hint: "A znode's kind and TTL are fixed. To update its value, use set. For another TTL, delete it first, or choose another path",
       variant: 'ttl',
     };
   if (command === 'put' && code === 'NODE_EXISTS')
