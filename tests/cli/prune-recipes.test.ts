@@ -178,26 +178,27 @@ test('configuration that resembles a recipe is pruned', async () => {
   expect(await site.dump(root)).toEqual({ '.': null, a: '1', ...rest });
 });
 
-test('an import keeps later tokens, and the later items and pauses of queues and jobs in use', async () => {
+test('an import keeps later tokens, items, pauses and jobs, also while no client works on them', async () => {
   const root = await site.tree({ last: '0' });
   await zkl.enqueue(client, `${root}/mails`, 'first');
-  await using job = zkl.schedule(client, 'job', { cron: '0 0 29 2 *', path: root }, () => undefined);
-  await job.ready;
   const schedules = new zkl.Schedules(client, root);
-  await until('the plan', async () => (await schedules.get('job'))?.nextAt !== undefined);
+  const plan = async (name: string) => {
+    await using job = zkl.schedule(client, name, { cron: '0 0 29 2 *', path: root }, () => undefined);
+    await job.ready;
+    await until('the plan', async () => (await schedules.get(name))?.nextAt !== undefined);
+  };
+  await plan('job');
   const words = ['import', root, '--from-file', await saved((await site.run(['export', root])).stdout), '--prune'];
   await zkl.enqueue(client, `${root}/mails`, 'second');
-  await using session = await client.session();
-  await new zkl.Queue(session, `${root}/mails`).take();
+  await plan('later');
   await zkl.fencedGet(client, `${root}/last`, await now());
   await schedules.pause('job');
   const { deleted, kept } = await resultOf(...words);
   expect(deleted).toBe(0);
   expect(Object.fromEntries(kept.map(({ recipe, count }) => [recipe, count]))).toEqual({
-    parent: 1,
     queue: 1,
     fencing: 1,
-    schedule: 1,
+    schedule: 4,
   });
 });
 
@@ -236,6 +237,13 @@ test('`export | import --prune` makes a copy equal again', async () => {
     await until('the run', async () => (await client.get(`${live}/report`)).text().includes('succeeded'));
   }
   await follow();
+});
+
+test('an export that overwrites a value that was fenced since says so', async () => {
+  const root = await site.tree({ last: '0' });
+  const words = ['import', root, '--from-file', await saved((await site.run(['export', root])).stdout), '--prune'];
+  await zkl.fencedSet(client, `${root}/last`, '1', await now());
+  expect((await site.run(words)).stderr).toContain(`overwrites 1 znode (${root}/last) of recipes`);
 });
 
 test('an export that brings back a consumed item says so, unless the subtree is new', async () => {

@@ -1,6 +1,6 @@
 /** A command that would give a lock two holders, or repeat a run, refuses and changes nothing. */
 import { join } from 'node:path';
-import { createClient, fencedGet, fencedSet, Lock } from '@zkl/client-sdk';
+import { createClient, enqueue, fencedGet, fencedSet, Lock, schedule, Schedules } from '@zkl/client-sdk';
 import { Redlock } from '@zkl/redlock';
 import { afterAll, describe, expect, test } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
@@ -103,4 +103,53 @@ describe.for(['import', 'cp', 'mv'])('`%s` over an existing subtree', (command) 
     expect((await site.run(words)).stderr).toContain('REWIND_REFUSED');
     await expect(fencedGet(client, `${root}/last`, 1n)).rejects.toMatchObject({ code: 'BAD_VERSION' });
   });
+});
+
+describe('a queue item that the export lacks, or has with another value,', () => {
+  const item = 'mails/items/item-0000000000';
+  async function importOf(from: string, to: string): Promise<string[]> {
+    const file = join(site.directory, `${from.slice(1)}.json`);
+    await site.run(['export', from, '--to-file', file]);
+    return ['import', to, '--from-file', file, '--prune'];
+  }
+  async function withMail(mail: string): Promise<string> {
+    const root = await site.tree({ host: 'a' });
+    await enqueue(client, `${root}/mails`, mail);
+    return root;
+  }
+
+  test.for(['enqueued', 'moved'])('stays if it was %s there', async (how) => {
+    const first = await withMail('later');
+    const root = how === 'moved' ? site.newPath() : first;
+    if (how === 'moved') await site.run(['mv', first, root]);
+    expect((await site.run(await importOf(await site.tree({ host: 'b' }), root))).code).toBe(0);
+    expect(await site.dump(root)).toMatchObject({ host: 'b', [item]: 'later' });
+    await expectRefused(root, await importOf(await withMail('earlier'), root), 'REWIND_REFUSED', '--force');
+  });
+
+  test.for(['import', 'cp'])('follows the export if `%s` has copied it', async (command) => {
+    const [live, copy] = [await withMail('first'), site.newPath()];
+    await site.run(command === 'cp' ? ['cp', live, copy] : await importOf(live, copy));
+    const exportOf = async (root: string) => (await site.run(['export', root, '--all-counters'])).stdout;
+    expect(await exportOf(copy)).toBe(await exportOf(live));
+    for (const next of [await withMail('second'), await site.tree({ host: 'a' })]) {
+      expect((await site.run(await importOf(next, copy))).code).toBe(0);
+      expect(await site.dump(copy)).toEqual(await site.dump(next));
+    }
+  });
+});
+
+test('`import --prune` keeps the later pause of a job without an instance, but not that of a copy', async () => {
+  const [live, copy] = [await site.tree({ host: 'a' }), site.newPath()];
+  const job = schedule(client, 'job', { cron: '0 0 29 2 *', path: live }, () => undefined);
+  await job.ready;
+  await job.close();
+  const file = join(site.directory, 'job.json');
+  await site.run(['export', live, '--to-file', file]);
+  await site.run(['import', copy, '--from-file', file]);
+  for (const root of [live, copy]) {
+    await new Schedules(client, root).pause('job');
+    expect((await site.run(['import', root, '--from-file', file, '--prune'])).code).toBe(0);
+    expect((await new Schedules(client, root).get('job'))?.isPaused).toBe(root === live);
+  }
 });

@@ -28,12 +28,20 @@ export {
   jobStates,
   lastRunOf,
 } from './inspect/job-summary.js';
-export { isJobChild, readJob, RUNNERS, RUNNERS_DATA, SCHEDULES_PATH } from './recipes/schedule/job-znodes.js';
+export {
+  INSTANCES,
+  isJobChild,
+  readJob,
+  RUNNERS,
+  RUNNERS_DATA,
+  SCHEDULES_PATH,
+} from './recipes/schedule/job-znodes.js';
 export { isRecipeParent, LAYOUTS } from './recipes/layouts/table.js';
 export { REWIND } from './recipes/internal/layout.js';
 export type { Attribution, ChangeContext, KeepLatest, Policy, Value, ZnodeChange } from './recipes/internal/layout.js';
 export { IMPLICIT_CONTAINER } from './base/implicit-container.js';
 export { holdsAssignment } from './recipes/partitions/layout.js';
+export { isQueueItem } from './recipes/queue/layout.js';
 export { isDoubtfulToken } from './recipes/fencing/layout.js';
 export { isBareContainer } from './recipes/leader-election/layout.js';
 export { listChanges, type ChangeListing, type PastChange } from './inspect/list-changes.js';

@@ -24,6 +24,8 @@ export interface Entry {
   /** Only in a snapshot with `withZxids`, unless the znode changed while that was read. */
   readonly czxid?: bigint;
   readonly mzxid?: bigint;
+  /** Only in a snapshot with `withZxids`: its data have been set, or have changed since. */
+  readonly wasSet?: boolean;
   /** Only after `markRecipes`: the recipe that seems to have written it. */
   readonly recipe?: string | undefined;
 }

@@ -5,6 +5,7 @@ import { CommandError, missingZnodeHint, UsageError } from '../output/explain-er
 import { hexZxid } from '../base/zxid.js';
 import { type Entry, toAbsolute } from './entry.js';
 import { Examples, progress } from './report.js';
+import { isCopiedItem } from './copied-items.js';
 import { findSkippedSequences } from './sequences.js';
 import { readSnapshot, type Snapshot, type SnapshotOptions } from './snapshot.js';
 
@@ -75,7 +76,10 @@ export class Source implements Iterable<Entry>, Disposable {
       }
       if (entry.hasQuota) this.quotas.add(toAbsolute(root, entry.path));
       if (entry.hasAcl) this.acls.add(toAbsolute(root, entry.path));
-      const isQueue = this.#skippedSequences.get(this.count++);
+      const position = this.count++;
+      // The mark of a copied item is no counter, and says nothing about the next copy.
+      const isMarked = entry.sequence !== undefined && isCopiedItem(toAbsolute(root, entry.path), entry);
+      const isQueue = isMarked ? undefined : this.#skippedSequences.get(position);
       if (isQueue === false) this.omittedSequences?.add(toAbsolute(root, entry.path));
       const isCarried = this.omittedSequences ? isQueue === true : isQueue !== undefined;
       yield isCarried || entry.sequence === undefined ? entry : { ...entry, sequence: undefined };

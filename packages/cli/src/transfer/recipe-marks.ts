@@ -4,14 +4,15 @@
  */
 
 import {
+  INSTANCES,
   isDoubtfulToken,
-  isJobChild,
   isRecipeParent,
   LAYOUTS,
   listChanges,
   type Policy,
 } from '@zkl/client-sdk/internal';
 import { callOptions, type Context } from '../framework/context.js';
+import { isCopiedItem } from './copied-items.js';
 import {
   Ancestors,
   type Entry,
@@ -49,7 +50,7 @@ export function isSetting(path: string, { data, mzxid }: Entry, parent: Entry | 
  * memory.
  *
  * @param isExport - The source says which items and jobs there are, which a directory does not.
- *   Queues and jobs are then marked only while clients work on them, as none does on a copy.
+ *   Copied items are then not marked, nor are jobs that have never had an instance here.
  */
 export async function markRecipes(
   context: Context,
@@ -60,12 +61,10 @@ export async function markRecipes(
   const { root, zxid } = snapshot;
   const deleted = await deletedAttributes(context, snapshot);
   const ofJobs = new Set<string>();
-  /** The jobs that have an instance, and the queues that have a claimed item. */
-  const inUse = new Set<string>();
-  const isIdle = (path: string, recipe: string | undefined): boolean =>
-    recipe === 'queue'
-      ? !inUse.has(parentOf(parentOf(path)))
-      : ofJobs.has(path) && !inUse.has(path) && !inUse.has(parentOf(path));
+  /** The jobs that have had an instance. Each sets the znode `instances` when it registers. */
+  const started = new Set<string>();
+  const isCopy = (path: string, entry: Entry): boolean =>
+    isCopiedItem(path, entry) || (ofJobs.has(path) && !started.has(path) && !started.has(parentOf(path)));
   const tree = await spooled<Entry, Entry>(
     async (marks) => {
       const add = (path: string, recipe: string): void => {
@@ -83,7 +82,7 @@ export async function markRecipes(
         parent = entry.sequence && isRecipeParent(path, entry) ? path : undefined;
         // The value of an election's parent must not be cleared.
         if (parent !== undefined && entry.data?.length) add(parent, PARENT);
-        if (entry.ephemeral && isParentOfWorkers(nameOf(parentOf(path)))) inUse.add(parentOf(parentOf(path)));
+        if (entry.wasSet && nameOf(path) === INSTANCES) started.add(parentOf(path));
         if (entry.ephemeral || isSetting(path, entry, currentParent)) return;
         for (const { recipe, layout } of RECIPES) {
           layout(path, entry, (marked: string, policy: Policy) => {
@@ -99,17 +98,12 @@ export async function markRecipes(
       // A path keeps its first mark: `pairs` gives the others no znode.
       for (const [entry, mark] of pairs(snapshot, marks)) {
         if (entry === undefined) continue;
-        const isKept = mark !== undefined && !(isExport && isIdle(toAbsolute(root, entry.path), mark.recipe));
+        const isKept = mark !== undefined && !(isExport && isCopy(toAbsolute(root, entry.path), entry));
         yield isKept ? { ...entry, recipe: mark.recipe } : entry;
       }
     },
   );
   return { ...tree, root, zxid };
-}
-
-/** Whether the ephemeral children of such a znode are a job's instances or a queue's claims. */
-function isParentOfWorkers(name: string): boolean {
-  return isJobChild(name) || name === 'claims';
 }
 
 /**

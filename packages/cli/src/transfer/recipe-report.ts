@@ -1,5 +1,5 @@
 import type { JsonObject } from '../output/output.js';
-import type { Entry } from './entry.js';
+import { type Entry, nameOf } from './entry.js';
 import type { Step } from './plan.js';
 import { PARENT, RECIPES } from './recipe-marks.js';
 import { Examples } from './report.js';
@@ -16,6 +16,7 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
 /** Reports what a plan does with the znodes of recipes, as `markRecipes` marks them. */
 export class RecipeReport {
   readonly #kept = new Map<string, { readonly examples: Examples; readonly paths: string[] }>();
+  readonly #overwritten = new Examples();
   readonly #created = new Examples();
   /** In a new subtree, no recipe can have finished with what is created. */
   #isExisting = false;
@@ -24,7 +25,11 @@ export class RecipeReport {
     this.#isExisting ||= current !== undefined;
     if (kind === 'create' && this.#isExisting && isOfRecipe(path, wanted!)) this.#created.add(path);
     const recipe = current?.recipe;
-    if (recipe === undefined || kind !== 'kept') return;
+    if (recipe === undefined) return;
+    // For these, `RewindCheck` knows which value is the later one.
+    const isChecked = recipe === 'queue' || recipe === 'schedule' || nameOf(path) === 'token';
+    if (kind === 'update' && !isChecked) this.#overwritten.add(path);
+    if (kind !== 'kept') return;
     const kept = this.#kept.get(recipe) ?? { examples: new Examples(), paths: [] };
     this.#kept.set(recipe, kept);
     kept.examples.add(path);
@@ -43,6 +48,11 @@ export class RecipeReport {
     );
     if (notes.length > 0)
       notes.push("--prune keeps what looks like a recipe's state. If a znode is your own, delete it with `rm -r`.");
+    if (isExport && this.#overwritten.count > 0)
+      notes.push(
+        `The input overwrites ${this.#overwritten.describe('znode')} of recipes, whose values may be later. ` +
+          '`undo` restores a subtree without that.',
+      );
     if (isExport && this.#created.count > 0)
       notes.push(
         `The input creates ${this.#created.describe('znode')} of recipes. An item that was acknowledged since ` +

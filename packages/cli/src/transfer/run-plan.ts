@@ -1,4 +1,5 @@
 import { type Client, isZklError } from '@zkl/client-sdk';
+import { isQueueItem } from '@zkl/client-sdk/internal';
 import { answer, callOptions, type Context } from '../framework/context.js';
 import { CommandError, EXIT_FAILED, EXIT_OK, EXIT_UNKNOWN, explainError, NO_EFFECT } from '../output/explain-error.js';
 import type { JsonObject } from '../output/output.js';
@@ -31,6 +32,8 @@ export interface Job {
   readonly destination: Snapshot;
   /** The source cannot say which znodes are containers or have a TTL, as a directory cannot. */
   readonly lacksKinds?: boolean;
+  /** The source stays, so the queue items that the plan creates are copies. */
+  readonly isCopy?: boolean;
   /** Returns the steps. It is called for each pass: to check, to write and to print. */
   readonly steps: () => Iterable<Step>;
   /** Called before the first write. Throws to refuse the plan, or returns notes for the user. */
@@ -70,7 +73,8 @@ export async function runPlan(context: Context, job: Job): Promise<number> {
       if (step.kind === 'advance' && !check.canAdvance) continue;
       if (isFirst && step.kind === 'create') yield* parents;
       isFirst = false;
-      yield step;
+      const isCopiedItem = job.isCopy && check.canAdvance && step.kind === 'create' && isQueueItem(step.path);
+      yield isCopiedItem ? { ...step, isCopiedItem } : step;
     }
   }
   function* writes(): Generator<Step> {

@@ -180,7 +180,8 @@ class SnapshotReader implements Disposable {
 
   #onZnode(path: string, stat: Stat, data: Uint8Array | null): void {
     const sequence = sequenceOf(stat);
-    const entry = this.#options.withZxids ? { path, data, czxid: stat.czxid, mzxid: stat.mzxid } : { path, data };
+    const { czxid, mzxid, version } = stat;
+    const entry = this.#options.withZxids ? { path, data, czxid, mzxid, wasSet: version !== 0 } : { path, data };
     if (sequence > 0) this.#spool.add({ ...entry, sequence, zxid: stat.pzxid });
     else this.#spool.add(stat.ephemeralOwner === 0n ? entry : { ...entry, ephemeral: true });
     this.#listed += 1;
@@ -234,6 +235,7 @@ class SnapshotReader implements Disposable {
       data: previousData,
       ephemeral,
       sequence: sequenceOf(stat!),
+      ...(this.#options.withZxids && { wasSet: stat!.version !== 0 }),
       from: type === 'created' ? 'absent' : 'before',
     });
   }

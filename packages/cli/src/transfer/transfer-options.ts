@@ -31,7 +31,7 @@ export const synchronizeOptions = [
   {
     flags: '--force',
     summary:
-      'prune even at /, or with no value in common with the subtree; accept names that look the same; set job records and fencing tokens back',
+      'prune even at /, or with no value in common with the subtree; accept names that look the same; set job records and fencing tokens back, and replace enqueued items',
   },
   {
     flags: '--base <zxid>',
@@ -44,7 +44,10 @@ export const synchronizeOptions = [
 /** The options that `cp` and `mv` share. */
 export const copyOptions = [
   { flags: '--overwrite', summary: 'merge into an existing subtree, and replace the values that differ' },
-  { flags: '--force', summary: 'with --overwrite, even set job records and fencing tokens back' },
+  {
+    flags: '--force',
+    summary: 'with --overwrite, even set job records and fencing tokens back, and replace enqueued items',
+  },
   { flags: '--dry-run', summary: 'list the changes, and change nothing' },
   dropAcls,
 ] as const satisfies readonly OptionSpec[];

@@ -82,6 +82,7 @@ async function copy(
   const { style } = context.output;
   return await runPlan(context, {
     ...{ result: { command, from, to }, destination, options, beganMs },
+    isCopy: !isMove,
     *steps() {
       for (const step of withSequences(plan(source, destination, { prune: false }))) yield checked(step, valueBytesMax);
       if (!isMove) return;

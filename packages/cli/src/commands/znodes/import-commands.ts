@@ -200,6 +200,7 @@ async function synchronize(context: Context, request: Request): Promise<number> 
   return await runPlan(context, {
     ...{ result, destination, options, beganMs },
     lacksKinds: !isImport,
+    isCopy: true,
     steps: () => (isImport ? withSequences(compare()) : compare()),
     inspect: (step) => {
       check.add(step);
