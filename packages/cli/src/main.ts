@@ -53,7 +53,7 @@ export async function main(words: readonly string[], environment: Environment): 
       output.raw(parsed.printed);
       return EXIT_OK;
     }
-    output = output.withJson(parsed.globals.json === true, colors);
+    output = output.withJson(parsed.globals.json === true);
     const programAt = parsed.spec?.argTypes?.indexOf('program') ?? -1;
     const warning = programAt >= 0 && parsed.args.length > programAt ? ensureInitProcess() : undefined;
     if (warning !== undefined) stderr.write(`${warning}\n`);
@@ -67,7 +67,7 @@ export async function main(words: readonly string[], environment: Environment): 
     }
     // A closed standard output ends the process with this code, in the middle of a script.
     process.exitCode = EXIT_UNKNOWN;
-    const code = await openShell(connection, output, environment, { colors, signal });
+    const code = await openShell(connection, output, environment, signal);
     process.exitCode = undefined;
     return signal.aborted && code === EXIT_OK ? EXIT_INTERRUPTED : code;
   } catch (error) {
@@ -83,14 +83,13 @@ export async function openShell(
   connection: Connection,
   output: Output,
   environment: Environment,
-  { colors, signal }: { readonly colors: boolean; readonly signal?: AbortSignal },
+  signal: AbortSignal,
 ): Promise<number> {
   const { stdin, stdout, variables } = environment;
   return runShell({
     table: commandTable,
     connection,
     output,
-    colors,
     signal,
     version: manifest.version,
     input: stdin,

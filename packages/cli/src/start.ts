@@ -100,7 +100,7 @@ async function run(signal: AbortSignal): Promise<number> {
     }
     await using connection = new Connection({ folder: cluster.folder, timeoutMs: 10_000 });
     const output = new Output({ json: false, colors, streams: { out: stdout, error: stderr } });
-    return await openShell(connection, output, { stdin, stdout, stderr, variables: env }, { colors, signal });
+    return await openShell(connection, output, { stdin, stdout, stderr, variables: env }, signal);
   } finally {
     if (started) {
       const stopped = await cluster.stop();

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { randomUUID } from 'node:crypto';
-import { createClient, isZklError } from '@zkl/client-sdk';
+import { type Client, createClient, isZklError } from '@zkl/client-sdk';
 import type { ClusterMember } from './members.js';
 import type { ProcessCluster } from './process-cluster.js';
 
@@ -30,17 +30,17 @@ export interface Failover {
   readonly killed: number;
   readonly elected: number;
   readonly epoch: number;
-  readonly events: readonly FailoverEvent[];
 }
 
 /** Options of {@link killLeader}. */
 export interface FailoverOptions {
   /** Called for each event as soon as it is observed. */
-  readonly onEvent?: ((event: FailoverEvent) => void) | undefined;
-  /** Default 30,000. */
-  readonly timeoutMs?: number | undefined;
-  readonly signal?: AbortSignal | undefined;
+  readonly onEvent: (event: FailoverEvent) => void;
+  readonly signal: AbortSignal;
 }
+
+/** For the election, and for the first write. */
+const TIMEOUT_MS = 30_000;
 
 /**
  * Kills the leader with SIGKILL, and waits until another server is leader and has acknowledged a
@@ -50,28 +50,22 @@ export interface FailoverOptions {
  * @throws ClusterError NO_LEADER if there is no leader to kill, or none is elected in time;
  *   ZklError if no write is acknowledged in time.
  */
-export async function killLeader(cluster: ProcessCluster, options: FailoverOptions = {}): Promise<Failover> {
-  const { timeoutMs = 30_000, signal } = options;
+export async function killLeader(cluster: ProcessCluster, { onEvent, signal }: FailoverOptions): Promise<Failover> {
   const leader = await cluster.leader({ signal, timeoutMs: 5_000 });
-  const epochBefore = (await cluster.status()).find(({ id }) => id === leader.id)?.status?.epoch ?? 0;
-  await using client = createClient({ endpoints: cluster.endpoints, tls: cluster.tls, timeoutMs });
+  const epochBefore = await epochOf(cluster, leader.id);
+  await using client = createClient({ endpoints: cluster.endpoints, tls: cluster.tls, timeoutMs: TIMEOUT_MS });
   // Connect before the kill, to measure what an already connected client would experience.
   await client.connect({ signal });
   const connection = await holdConnection(leader);
-  const events: FailoverEvent[] = [];
   let killedAt = performance.now();
-  const record = (event: FailoverEvent): void => {
-    events.push(event);
-    options.onEvent?.(event);
-  };
   const sinceKill = (): number => performance.now() - killedAt;
 
-  const lost = connection.lost.then(() => record({ kind: 'connectionLost', atMs: sinceKill() }));
+  const lost = connection.lost.then(() => onEvent({ kind: 'connectionLost', atMs: sinceKill() }));
   killedAt = performance.now();
   const gone = cluster.kill(leader.id, 'SIGKILL');
-  record({ kind: 'killed', atMs: 0, server: leader.id, pid: leader.pid ?? 0, epoch: epochBefore });
+  onEvent({ kind: 'killed', atMs: 0, server: leader.id, pid: leader.pid ?? 0, epoch: epochBefore });
   let writtenAtMs = Infinity;
-  const written = writeInLaterEpoch(client, epochBefore, timeoutMs, signal).then((zxid) => ({
+  const written = writeInLaterEpoch(client, epochBefore, signal).then((zxid) => ({
     zxid,
     atMs: (writtenAtMs = sinceKill()),
   }));
@@ -79,7 +73,7 @@ export async function killLeader(cluster: ProcessCluster, options: FailoverOptio
   written.catch(() => undefined);
   try {
     await Promise.all([gone, lost]);
-    const next = await cluster.leader({ except: leader.id, timeoutMs, signal });
+    const next = await cluster.leader({ except: leader.id, timeoutMs: TIMEOUT_MS, signal });
     // The leader is detected by polling. If the write was acknowledged before the poll saw the new
     // leader, the time of the write is the more accurate one.
     const seenAtMs = Math.min(sinceKill(), writtenAtMs);
@@ -89,9 +83,9 @@ export async function killLeader(cluster: ProcessCluster, options: FailoverOptio
       server: next.id,
       epoch: await epochOf(cluster, next.id),
     } as const;
-    record(elected);
-    record({ kind: 'firstWrite', ...(await written) });
-    return { killed: leader.id, elected: elected.server, epoch: elected.epoch, events };
+    onEvent(elected);
+    onEvent({ kind: 'firstWrite', ...(await written) });
+    return { killed: leader.id, elected: elected.server, epoch: elected.epoch };
   } finally {
     connection.close();
     await written.catch(() => undefined);
@@ -107,14 +101,9 @@ async function epochOf(cluster: ProcessCluster, id: number): Promise<number> {
  * before the signal does. It then has a zxid of the old epoch, even if it was retried, and proves
  * nothing about the new leader.
  */
-async function writeInLaterEpoch(
-  client: ReturnType<typeof createClient>,
-  epoch: number,
-  timeoutMs: number,
-  signal?: AbortSignal,
-): Promise<bigint> {
+async function writeInLaterEpoch(client: Client, epoch: number, signal: AbortSignal): Promise<bigint> {
   for (;;) {
-    const zxid = await writeNothing(client, timeoutMs, signal);
+    const zxid = await writeNothing(client, signal);
     if (Number(zxid >> 32n) > epoch) return zxid;
   }
 }
@@ -123,13 +112,9 @@ async function writeInLaterEpoch(
  * Sends a write that changes nothing, and returns its zxid. The write fails with NO_NODE, and the
  * zxid in that error proves that it went through the log.
  */
-async function writeNothing(
-  client: ReturnType<typeof createClient>,
-  timeoutMs: number,
-  signal?: AbortSignal,
-): Promise<bigint> {
+async function writeNothing(client: Client, signal: AbortSignal): Promise<bigint> {
   try {
-    return (await client.delete(`/zkl-probe-${randomUUID()}`, { timeoutMs, signal })).zxid;
+    return (await client.delete(`/zkl-probe-${randomUUID()}`, { signal })).zxid;
   } catch (error) {
     if (isZklError(error, 'NO_NODE') && error.zxid !== undefined && error.zxid !== 0n) return error.zxid;
     throw error;

@@ -20,6 +20,7 @@ import { isUnmetInTime, waitUntil, type WaitingOptions } from './wait-until.js';
 
 /** Short, so that a server that hangs does not delay the loops that poll all servers. */
 const STATUS_TIMEOUT_MS = 1_000;
+/** How long a server may take to shut down before it is killed. */
 const STOP_GRACE_MS = 10_000;
 
 /** Options of {@link ProcessCluster.stop}. */
@@ -28,8 +29,6 @@ export interface StopOptions {
   readonly ids?: readonly number[] | undefined;
   /** Kill the processes immediately (SIGKILL), without a leadership handover. Default: false. */
   readonly force?: boolean | undefined;
-  /** How long a server may take to shut down before it is killed. Default 10,000. */
-  readonly graceMs?: number | undefined;
 }
 
 /**
@@ -303,7 +302,7 @@ export class ProcessCluster implements AsyncDisposable {
   async stop(options: StopOptions = {}): Promise<readonly number[]> {
     const all = await runningMembers(await this.#state.refresh());
     const running = all.filter(({ id }) => options.ids?.includes(id) ?? true);
-    const graceMs = options.force ? 0 : (options.graceMs ?? STOP_GRACE_MS);
+    const graceMs = options.force ? 0 : STOP_GRACE_MS;
     await Promise.all(
       running.map(async ({ id, process }) => {
         if (process) await endProcess(process, `server ${id}`, graceMs);

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { closeSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
-import { holdsMarker, isMarkerPath, openMarker, type Marker } from './process-marker.js';
+import { holdsMarker, openMarker, type Marker } from './process-marker.js';
 
 const run = promisify(execFile);
 
@@ -64,7 +64,7 @@ export function spawnIdentified(
  */
 export async function isRunning({ pid, startTime }: ProcessIdentity): Promise<boolean> {
   if (process.platform !== 'win32') return (await readStartTime(pid)) === startTime;
-  return isMarkerPath(startTime) && holdsMarker(pid, startTime);
+  return holdsMarker(pid, startTime);
 }
 
 /**

@@ -24,10 +24,6 @@ export function openMarker(): Marker {
   return { path, fd: openSync(path, O_CREAT | O_EXCL | O_RDWR | UV_FS_O_EXLOCK | UV_FS_O_TEMPORARY) };
 }
 
-export function isMarkerPath(text: string): boolean {
-  return text.endsWith('.marker');
-}
-
 /** Whether the process with this id still holds its marker. */
 export function holdsMarker(pid: number, path: string): boolean {
   try {

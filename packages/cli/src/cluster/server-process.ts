@@ -6,7 +6,7 @@ import { ClusterError } from './errors.js';
 import { sizeOf } from './exit-meaning.js';
 import type { ProcessEnd } from './process-end.js';
 import { isRunning, signalProcess, spawnIdentified, type ProcessIdentity } from './process-identity.js';
-import { findServerProgram, type ServerProgram } from './server-program.js';
+import { findServerProgram } from './server-program.js';
 import { isUnmetInTime, waitUntil } from './wait-until.js';
 
 /** A log file larger than this is renamed to `<name>.1` the next time its server starts. */
@@ -45,21 +45,16 @@ export async function spawnServer(options: SpawnOptions): Promise<SpawnedServer>
   await setLargeLogAside(options.logFile);
   const log = await open(options.logFile, 'a', 0o600);
   try {
-    const program = options.program === undefined ? findServerProgram() : ownProgram(options.program);
-    const { child, identity: identified } = spawnIdentified(
-      program.command,
-      [...program.args, ...options.args],
-      log.fd,
-      {
-        detached: true,
-        windowsHide: true,
-        // The user's flags come last, so that they take precedence.
-        env: {
-          ...options.environment,
-          NODE_OPTIONS: `${SERVER_NODE_FLAGS.join(' ')} ${options.environment.NODE_OPTIONS ?? ''}`,
-        },
+    const program = options.program === undefined ? findServerProgram() : [options.program];
+    const { child, identity: identified } = spawnIdentified(process.execPath, [...program, ...options.args], log.fd, {
+      detached: true,
+      windowsHide: true,
+      // The user's flags come last, so that they take precedence.
+      env: {
+        ...options.environment,
+        NODE_OPTIONS: `${SERVER_NODE_FLAGS.join(' ')} ${options.environment.NODE_OPTIONS ?? ''}`,
       },
-    );
+    });
     const ended = new Promise<ProcessEnd>((resolve) => {
       child.once('exit', (code, signal) => resolve({ code, signal }));
     });
@@ -71,10 +66,6 @@ export async function spawnServer(options: SpawnOptions): Promise<SpawnedServer>
   } finally {
     await log.close();
   }
-}
-
-function ownProgram(file: string): ServerProgram {
-  return { command: process.execPath, args: [file] };
 }
 
 /**

@@ -3,14 +3,8 @@ import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 
-/** The executable and leading arguments that start a `zkl-server`. */
-export interface ServerProgram {
-  readonly command: string;
-  readonly args: readonly string[];
-}
-
 /**
- * Finds the server program, in this order:
+ * Returns the arguments with which Node.js runs the server program. It is found in this order:
  *
  * 1. The JavaScript file in `ZKL_SERVER_PROGRAM`.
  * 2. The server's TypeScript source, if this module also runs from source, so that the repository
@@ -19,17 +13,17 @@ export interface ServerProgram {
  *
  * It is run directly by the current Node.js, without a wrapper, so the child's pid is the server's.
  */
-export function findServerProgram(): ServerProgram {
+export function findServerProgram(): string[] {
   const named = process.env['ZKL_SERVER_PROGRAM'];
-  if (named !== undefined) return { command: process.execPath, args: [named] };
+  if (named !== undefined) return [named];
   const require = createRequire(import.meta.url);
   const manifestPath = require.resolve('@zkl/server/package.json');
   const folder = dirname(manifestPath);
   const source = join(folder, 'src', 'bin', 'zkl-server.ts');
   if (import.meta.url.endsWith('.ts') && existsSync(source)) {
     const loader = pathToFileURL(require.resolve('tsx')).href;
-    return { command: process.execPath, args: ['--import', loader, '--conditions', '@zkl/source', source] };
+    return ['--import', loader, '--conditions', '@zkl/source', source];
   }
   const manifest = JSON.parse(readFileSync(manifestPath, 'utf8')) as { readonly bin: Readonly<Record<string, string>> };
-  return { command: process.execPath, args: [join(folder, manifest.bin['zkl-server'] ?? 'dist/bin/zkl-server.js')] };
+  return [join(folder, manifest.bin['zkl-server'] ?? 'dist/bin/zkl-server.js')];
 }

@@ -30,10 +30,6 @@ export class WriteLoad {
     this.#writers = Promise.all(Array.from({ length: WRITERS }, (_, writer) => this.#run(writer)));
   }
 
-  get acknowledged(): readonly Acknowledged[] {
-    return this.#acknowledged;
-  }
-
   /**
    * Waits until `count` further writes have been acknowledged.
    *

@@ -24,16 +24,16 @@ interface RunningJob extends Job {
 
 /** The background jobs of one shell. They are stopped when the shell exits. */
 export class Jobs {
-  readonly #output: () => Output;
+  readonly #output: Output;
   readonly #onFailure: ((code: number) => void) | undefined;
   readonly #running = new Map<number, RunningJob>();
   #lastId = 0;
 
   /**
-   * @param output - Returns the output for a job, which writes above the prompt.
+   * @param output - The output of jobs, which writes above the prompt.
    * @param onFailure - Gets the exit code of each job that fails.
    */
-  constructor(output: () => Output, onFailure?: (code: number) => void) {
+  constructor(output: Output, onFailure?: (code: number) => void) {
     this.#output = output;
     this.#onFailure = onFailure;
   }
@@ -51,8 +51,8 @@ export class Jobs {
   start(title: string, output: Output, work: JobWork): Job {
     const id = (this.#lastId += 1);
     const abort = new AbortController();
-    const ended = this.#run(work, this.#output().withJson(output.json, output.colors), abort.signal, title).finally(
-      () => this.#running.delete(id),
+    const ended = this.#run(work, this.#output.withJson(output.json), abort.signal, title).finally(() =>
+      this.#running.delete(id),
     );
     this.#running.set(id, { id, title, abort, ended });
     return { id, title };

@@ -45,8 +45,8 @@ export class Output {
   }
 
   /** Returns an output to the same streams, in JSON or text mode. */
-  withJson(json: boolean, colors: boolean): Output {
-    return json === this.json ? this : new Output({ json, colors, streams: this.#streams });
+  withJson(json: boolean): Output {
+    return json === this.json ? this : new Output({ json, colors: this.colors, streams: this.#streams });
   }
 
   /** Returns an output in the same mode, to other streams. */

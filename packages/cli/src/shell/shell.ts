@@ -30,10 +30,9 @@ export interface ShellOptions {
    * Whether input and output are a terminal. Enables the prompt, editing, completion and history.
    */
   readonly interactive: boolean;
-  readonly colors: boolean;
   readonly historyFile: string;
   /** Aborts the current command and closes the shell. */
-  readonly signal?: AbortSignal | undefined;
+  readonly signal: AbortSignal;
 }
 
 /**
@@ -80,20 +79,17 @@ class Shell {
     } else this.#piped = new PipedLines(input);
     const above = new AbovePrompt(screen, () => this.#typed?.editor);
     const aside = interactive ? output.to({ out: above, error: above }) : output;
-    this.#jobs = new Jobs(
-      () => aside,
-      (code) => this.#note(code),
-    );
+    this.#jobs = new Jobs(aside, (code) => this.#note(code));
   }
 
   async run(): Promise<number> {
     const { interactive, output, signal } = this.#options;
     const end = (): void => this.#end();
-    signal?.addEventListener('abort', end, { once: true });
-    if (signal?.aborted) end();
+    signal.addEventListener('abort', end, { once: true });
+    if (signal.aborted) end();
     if (interactive) output.note(output.style.quiet('help lists the commands, Tab completes, exit quits'));
     await (this.#typed ? this.#runTyped(this.#typed) : this.#runPiped());
-    signal?.removeEventListener('abort', end);
+    signal.removeEventListener('abort', end);
     this.#close();
     await this.#jobs.stop();
     return interactive ? EXIT_OK : (gravest.find((code) => this.#codes.has(code)) ?? EXIT_OK);
@@ -170,17 +166,17 @@ class Shell {
   }
 
   async #runWords(line: string, words: readonly string[], signal: AbortSignal): Promise<number> {
-    const { table, version, colors, interactive } = this.#options;
+    const { table, version, interactive } = this.#options;
     let { output } = this.#options;
     try {
       refuseUnquotedJson(line);
       requireDashes(table, words);
-      const parsed = parseInvocation(table, words, { where: 'shell', version, colors });
+      const parsed = parseInvocation(table, words, { where: 'shell', version, colors: output.colors });
       if ('printed' in parsed) {
         output.raw(parsed.printed);
         return EXIT_OK;
       }
-      output = output.withJson(output.json || parsed.globals.json === true, colors);
+      output = output.withJson(output.json || parsed.globals.json === true);
       return await this.#runInvocation(parsed, output, signal);
     } catch (error) {
       return showError(output, error, { isWrite: false });

@@ -30,7 +30,7 @@ export interface ListOptions {
 
 interface Changes {
   readonly lines: readonly Line[];
-  readonly listing: ChangeListing | undefined;
+  readonly listing: ChangeListing;
   readonly znodes: ZnodeChanges;
 }
 
@@ -88,7 +88,7 @@ export function showLastChanges({ output }: Context, recent: Changes, options: L
   const all = options.isFromLog ? 'see above' : `--limit ${Math.min(shown.length + omitted, LIMIT_MAX)} lists more`;
   if (omitted > 0)
     output.note(`not listed: ${countOf(omitted, 'earlier or repeated line', 'earlier or repeated lines')}; ${all}`);
-  const fenced = recent.listing?.changes.findLast((change) => recent.znodes.isFencedWrite(change));
+  const fenced = recent.listing.changes.findLast((change) => recent.znodes.isFencedWrite(change));
   if (fenced !== undefined)
     output.note(`the writes of lock holders are listed only for the znode itself, such as ${showName(fenced.path)}`);
   return shown;

@@ -1,4 +1,4 @@
-import type { CallOptions, Calls, StepResult, TransactionResult } from '@zkl/client-sdk';
+import type { StepResult, TransactionResult } from '@zkl/client-sdk';
 import { requireText, textLines } from '../../input/text-lines.js';
 import { showName, showValue, jsonValue } from '../../output/bytes.js';
 import { EXIT_FAILED, UsageError } from '../../output/explain-error.js';
@@ -45,22 +45,14 @@ export const transactionCommand: CommandSpec = defineCommand({
     await requireNoHeldLock(context, [...new Set(lines.flatMap(({ guardedSubtree }) => guardedSubtree ?? []))]);
     const ephemeral = lines.some(({ isEphemeral }) => isEphemeral);
     const session = ephemeral ? await useSession(context, options) : undefined;
-    const { result, elapsedMs } = await timed(() => send(session ?? context.connection, lines, callOptions(context)));
+    const transaction = (session ?? (await context.connection.client())).transaction();
+    for (const { tell } of lines) tell(transaction);
+    const { result, elapsedMs } = await timed(() => transaction.run(callOptions(context)));
     const code = await show(context, lines, result, elapsedMs);
     if (code === undefined && session) await keepUntilInterrupted(context, session, 'keeping its ephemeral znodes');
     return code;
   },
 });
-
-async function send(
-  where: Calls | Context['connection'],
-  lines: readonly TransactionLine[],
-  options: CallOptions,
-): Promise<TransactionResult> {
-  const transaction = ('client' in where ? await where.client() : where).transaction();
-  for (const { tell } of lines) tell(transaction);
-  return transaction.run(options);
-}
 
 async function readInput({ output, shell, signal }: Context): Promise<TransactionLine[]> {
   if (shell) throw new UsageError('the transaction has no statements', 'For example: txn create /a x ; set /b y');
@@ -114,13 +106,13 @@ async function show(
     return undefined;
   }
   const failed = results.find((step) => step.kind === 'failed');
-  const code = failed?.kind === 'failed' ? failed.code : hasNoBranch ? 'BAD_VERSION' : 'RUNTIME_INCONSISTENCY';
+  const code = failed?.code ?? (hasNoBranch ? 'BAD_VERSION' : 'RUNTIME_INCONSISTENCY');
   const effect = `none: it was ordered at zxid ${formatZxid(result.zxid)}, and no step of it took effect`;
   const error = {
     code,
     message: hasNoBranch ? 'a comparison of the transaction was false' : 'a step of the transaction failed',
     outcome: 'rejected',
-    path: failed && pathOf(failed),
+    path: failed?.path,
   };
   output.error({ ...object, error, ...jsonFacts(facts) }, () => {
     const { style } = output;
@@ -134,10 +126,6 @@ async function show(
     ].join('\n');
   });
   return EXIT_FAILED;
-}
-
-function pathOf(step: StepResult): string | undefined {
-  return step.kind === 'failed' ? step.path : undefined;
 }
 
 function showStep(step: StepResult, style: Style): string {
