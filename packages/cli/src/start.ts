@@ -8,6 +8,7 @@ import { openProcessCluster, startProcessCluster } from './cluster/start-process
 import { consoleHint } from './commands/cluster/console-command.js';
 import { Connection } from './framework/context.js';
 import { rowOf } from './commands/cluster/cluster-commands.js';
+import { aborted } from './framework/own-session.js';
 import { openShell } from './main.js';
 import { formatCluster } from './output/cluster-table.js';
 import { EXIT_OK, explainError, formatExplanation, UsageError } from './output/explain-error.js';
@@ -39,11 +40,10 @@ function parseSize(args: readonly string[]): number | undefined {
  * new cluster: one with data starts with the servers that it has.
  */
 async function serve(size: number | undefined, signal: AbortSignal): Promise<Served> {
+  // An existing cluster keeps its ports, and a new one gets the default ports.
+  const portBase = (await readClusterFile(CLUSTER_FOLDER)) ? undefined : PORT_BASE;
   try {
-    return {
-      cluster: await startProcessCluster({ folder: CLUSTER_FOLDER, size, signal, ...(await ports()) }),
-      started: true,
-    };
+    return { cluster: await startProcessCluster({ folder: CLUSTER_FOLDER, size, signal, portBase }), started: true };
   } catch (error) {
     if (!(error instanceof ClusterError)) throw error;
     if (error.code === 'SIZE_MISMATCH') return serve(undefined, signal);
@@ -51,26 +51,6 @@ async function serve(size: number | undefined, signal: AbortSignal): Promise<Ser
     if (error.code !== 'PORT_IN_USE') throw error;
     return { cluster: await startProcessCluster({ folder: CLUSTER_FOLDER, size, signal }), started: true };
   }
-}
-
-/** An existing cluster keeps its ports, and a new one gets the default ports. */
-async function ports(): Promise<{ portBase?: number }> {
-  const existing = await openProcessCluster(CLUSTER_FOLDER).catch(() => undefined);
-  await existing?.close();
-  return existing ? {} : { portBase: PORT_BASE };
-}
-
-/** Keeps the process alive until the signal is aborted. */
-function signalled(signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    const keepAlive = setInterval(() => undefined, 60_000);
-    const end = (): void => {
-      clearInterval(keepAlive);
-      resolve();
-    };
-    if (signal.aborted) end();
-    else signal.addEventListener('abort', end, { once: true });
-  });
 }
 
 async function run(signal: AbortSignal): Promise<number> {
@@ -95,7 +75,7 @@ async function run(signal: AbortSignal): Promise<number> {
     if (started && cluster.configFile !== undefined) say(pasteable(rememberedHint(cluster.configFile)));
     if (!stdin.isTTY || !stdout.isTTY) {
       say('serving until SIGTERM or SIGINT');
-      await signalled(signal);
+      await aborted(signal);
       return EXIT_OK;
     }
     await using connection = new Connection({ folder: cluster.folder, timeoutMs: 10_000 });

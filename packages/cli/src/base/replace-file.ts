@@ -6,7 +6,7 @@ import { renameFile } from './rename-file.js';
 export async function replaceFile(
   file: string,
   content: string | Iterable<string>,
-  { mode, signal }: { readonly mode?: number | undefined; readonly signal?: AbortSignal } = {},
+  { mode, signal }: { readonly mode?: number | undefined; readonly signal?: AbortSignal | undefined } = {},
 ): Promise<void> {
   const temporary = `${file}.${randomUUID().slice(0, 8)}.tmp`;
   try {

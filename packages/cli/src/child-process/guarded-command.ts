@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { constants } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
-import { killProcessTree } from './kill-process-tree.js';
+import { killProcessTree, send } from './kill-process-tree.js';
 import { listProcesses, type ProcessEntry } from './list-processes.js';
 import { spawnProgram } from './spawn-program.js';
 
@@ -206,13 +206,4 @@ function startGuard(marker: string): ChildProcess {
   guard.stdin?.on('error', () => undefined);
   guard.unref();
   return guard;
-}
-
-/** Returns false if the signal is not permitted. A process that has just exited is no failure. */
-function send(pid: number, name: NodeJS.Signals): boolean {
-  try {
-    return process.kill(pid, name);
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code !== 'EPERM';
-  }
 }

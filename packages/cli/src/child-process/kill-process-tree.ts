@@ -11,9 +11,14 @@ export function killProcessTree(pid: number): boolean {
   // The full path, because Windows would look in the current directory first.
   const taskkill = win32.join(process.env['SystemRoot'] ?? 'C:\\Windows', 'System32', 'taskkill.exe');
   spawnSync(taskkill, ['/f', '/t', '/pid', String(pid)], { stdio: 'ignore', windowsHide: true });
+  // taskkill may be unavailable, and its exit code does not say what failed.
+  return send(pid, 'SIGKILL');
+}
+
+/** Returns false if the signal is not permitted. A process that has just exited is no failure. */
+export function send(pid: number, name: NodeJS.Signals): boolean {
   try {
-    // taskkill may be unavailable, and its exit code does not say what failed.
-    return process.kill(pid, 'SIGKILL');
+    return process.kill(pid, name);
   } catch (error) {
     return (error as NodeJS.ErrnoException).code !== 'EPERM';
   }

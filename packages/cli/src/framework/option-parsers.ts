@@ -49,7 +49,8 @@ export function zxid(text: string): bigint {
   return typedZxid(text).zxid;
 }
 
-const unitMs: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
+/** The units of a duration, smallest first. */
+export const unitMs: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 
 /**
  * Returns a parser that converts a duration (`500ms`, `1.5s`, `10m`, `2h`, `7d`) to milliseconds,

@@ -27,8 +27,11 @@ export async function useSession(
   const opening = connection.session(options.sessionTimeout);
   // Without a quorum, opening blocks until the timeout, so let Ctrl-C interrupt the wait. If the
   // session opens later anyway, it is closed with the connection.
-  const settled = new AbortController();
-  const session = await Promise.race([opening, rejected(signal, settled.signal)]).finally(() => settled.abort());
+  using interrupt = joinSignals([signal]);
+  const interrupted = new Promise<never>((_, reject) =>
+    onAbort(interrupt.signal, () => reject(signal.reason as Error)),
+  );
+  const session = await Promise.race([opening, interrupted]);
   if (shell?.isInteractive && session !== before) {
     const over = before && isOver(before) ? `session ${hexZxid(before.id)} is no longer valid; ` : '';
     const what = `${over}opened session ${hexZxid(session.id)}: its ephemeral znodes and locks are removed when this shell exits`;
@@ -80,14 +83,6 @@ export async function keepUntilInterrupted(context: Context, session: Session, w
   using either = joinSignals([signal, session.signal]);
   await aborted(either.signal);
   if (!signal.aborted) session.signal.throwIfAborted();
-}
-
-/** Rejects with the reason of `signal` when it is aborted. Aborting `done` removes the listener. */
-function rejected(signal: AbortSignal, done: AbortSignal): Promise<never> {
-  return new Promise((_, reject) => {
-    if (signal.aborted) reject(signal.reason as Error);
-    signal.addEventListener('abort', () => reject(signal.reason as Error), { once: true, signal: done });
-  });
 }
 
 /** Resolves when a signal is aborted, and keeps the program alive until then. */

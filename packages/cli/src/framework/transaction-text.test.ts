@@ -1,10 +1,11 @@
+import type { Transaction } from '@zkl/client-sdk';
 import { describe, expect, test } from 'vitest';
-import { readArguments, readLines, type TransactionLine, type TransactionSink } from './transaction-text.js';
+import { readArguments, readLines, type TransactionLine } from './transaction-text.js';
 
 /** What the lines tell the builder, call by call. */
 function told(lines: readonly TransactionLine[]): unknown[][] {
   const calls: unknown[][] = [];
-  const sink = new Proxy({} as TransactionSink, {
+  const sink = new Proxy({} as Transaction, {
     get:
       (_, name) =>
       (...args: unknown[]) =>

@@ -1,25 +1,11 @@
-import type { Condition, Relation, TransactionCreateOptions } from '@zkl/client-sdk';
+import type { Condition, Relation, Transaction } from '@zkl/client-sdk';
 import { refuseUnquotedJson, splitWords } from '../input/split-words.js';
 import { UsageError } from '../output/explain-error.js';
 import type { ValueType } from './command.js';
-import { createMode } from './create-mode.js';
-import { duration, integerIn, zxid } from './option-parsers.js';
+import { createMode, ttlOption } from './create-mode.js';
+import { integerIn, zxid } from './option-parsers.js';
 import type { PathUse } from './znode-paths.js';
 import { readStatement, type Statement, type StatementOptions } from './statement.js';
-
-/** The methods of the client's transaction builder that statements are translated to. */
-export interface TransactionSink {
-  when(path: string, condition: Condition): unknown;
-  otherwise(): unknown;
-  create(path: string, data: string | null, options: TransactionCreateOptions): unknown;
-  set(path: string, data: string | null, options: { readonly version?: number | undefined }): unknown;
-  delete(path: string, options: { readonly version?: number | undefined }): unknown;
-  deleteRecursive(path: string, options: { readonly version?: number | undefined }): unknown;
-  check(path: string, version?: number): unknown;
-  checkAbsent(path: string): unknown;
-  get(path: string): unknown;
-  exists(path: string): unknown;
-}
 
 /** One validated statement. `tell` adds it to a transaction builder. */
 export interface TransactionLine {
@@ -30,7 +16,7 @@ export interface TransactionLine {
   readonly isEphemeral: boolean;
   /** The subtree that it deletes, unless that may have a held lock. */
   readonly guardedSubtree: string | undefined;
-  readonly tell: (sink: TransactionSink) => void;
+  readonly tell: (sink: Transaction) => void;
 }
 
 /** Turns a path as typed into the path to send. @throws UsageError */
@@ -44,10 +30,9 @@ interface Grammar {
   readonly max: number;
   readonly options?: StatementOptions;
   readonly kind?: TransactionLine['kind'];
-  readonly understand: (statement: Statement) => (sink: TransactionSink) => void;
+  readonly understand: (statement: Statement) => (sink: Transaction) => void;
 }
 
-const TTL_MS_MAX = 2 ** 40 - 1;
 const version = integerIn('a version', -1, 2 ** 31 - 1);
 const ifVersion: StatementOptions = { '--if-version': { takesValue: true } };
 
@@ -71,7 +56,7 @@ const grammars: Readonly<Record<string, Grammar>> = {
     },
     understand: ({ args: [path = '', data], options }) => {
       const { ephemeral, sequential, container, ttl } = options;
-      const ttlMs = typeof ttl === 'string' ? duration('--ttl', TTL_MS_MAX)(ttl) : undefined;
+      const ttlMs = typeof ttl === 'string' ? ttlOption.parse(ttl) : undefined;
       const mode = createMode({
         ephemeral: ephemeral === true,
         sequential: sequential === true,
@@ -204,7 +189,7 @@ function inOrder(lines: TransactionLine[]): TransactionLine[] {
   return lines;
 }
 
-function onPath(keyword: string, tell: (path: string) => (sink: TransactionSink) => void): Grammar {
+function onPath(keyword: string, tell: (path: string) => (sink: Transaction) => void): Grammar {
   return { usage: `${keyword} /path`, min: 1, max: 1, understand: ({ args: [path = ''] }) => tell(path) };
 }
 

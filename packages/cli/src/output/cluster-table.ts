@@ -15,6 +15,7 @@ import { lagOf } from '../cluster/member-status.js';
 import { formatProblems } from './problem-list.js';
 import { groupByHistory, statusesOf, type HistoryGroup, type ServerRow } from './server-row.js';
 import type { JsonObject } from './output.js';
+import { countOf } from './stat.js';
 import type { Style } from './style.js';
 import { formatTable } from './table.js';
 import { wrap } from './wrap.js';
@@ -218,8 +219,8 @@ function absenceWord(absence = ''): string {
 
 function lag(status: ServerStatus, all: readonly ServerStatus[]): string {
   const behind = lagOf(status, all);
-  if ('epochs' in behind) return `${behind.epochs} ${behind.epochs === 1 ? 'epoch' : 'epochs'}`;
-  return behind.writes === 0 ? '-' : `${behind.writes} ${behind.writes === 1 ? 'write' : 'writes'}`;
+  if ('epochs' in behind) return countOf(behind.epochs, 'epoch');
+  return behind.writes === 0 ? '-' : countOf(behind.writes, 'write');
 }
 
 /** The summary lines below the table, each with its style. */

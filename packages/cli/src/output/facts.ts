@@ -37,12 +37,17 @@ export function formatFacts(facts: Facts, style: Style): string {
   return parts.join(style.quiet(' · '));
 }
 
+/** A zxid and its parts, as JSON fields. */
+export function jsonZxid(zxid: bigint): JsonObject {
+  return { zxid: hexZxid(zxid), epoch: epochOf(zxid), counter: counterOf(zxid) };
+}
+
 /** The metadata as JSON fields. */
 export function jsonFacts(facts: Facts): JsonObject {
   const { zxid } = facts;
   return {
     version: facts.version,
-    ...(zxid === undefined ? {} : { zxid: hexZxid(zxid), epoch: epochOf(zxid), counter: counterOf(zxid) }),
+    ...(zxid === undefined ? {} : jsonZxid(zxid)),
     leader: facts.leader || undefined,
     server: facts.server,
     consistency: facts.consistency,

@@ -2,6 +2,7 @@ import type { ClusterMembers, Member, ServerStatus } from '@zkl/client-sdk';
 import type { Problem } from '@zkl/client-sdk/internal/problems';
 import { voterIdsOf } from '../cluster/member-list.js';
 import type { JsonObject } from './output.js';
+import { countOf } from './stat.js';
 import type { Style } from './style.js';
 import { formatTable } from './table.js';
 import { wrap } from './wrap.js';
@@ -77,10 +78,10 @@ function tolerance(list: ClusterMembers): Line {
   const { members, failuresTolerated, leaderId, serverId } = list;
   const voters = voterIdsOf(list).length;
   const observers = members.length - voters;
-  const size = `${counted(voters, 'voter')}${observers === 0 ? '' : ` and ${counted(observers, 'observer')}`}`;
+  const size = `${countOf(voters, 'voter')}${observers === 0 ? '' : ` and ${countOf(observers, 'observer')}`}`;
   if (failuresTolerated === 0) return [`${size}; the cluster stops serving if one more voter fails`, 'warn'];
   if (failuresTolerated !== undefined)
-    return [`${size}; the cluster tolerates the loss of ${counted(failuresTolerated, 'voter')}`, 'good'];
+    return [`${size}; the cluster tolerates the loss of ${countOf(failuresTolerated, 'voter')}`, 'good'];
   if (leaderId === 0)
     return [`${size}, according to server ${serverId}, which has no leader: see \`status\` for the cause`, 'bad'];
   const why =
@@ -113,8 +114,4 @@ function notes(list: ClusterMembers): Line[] {
     lines.push([`server ${spare[0]} becomes a voter when ${when}, or when a voter is lost`, 'plain']);
   }
   return lines;
-}
-
-function counted(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }

@@ -1,4 +1,5 @@
 import type { NotChecked, Problem } from '@zkl/client-sdk/internal/problems';
+import { countOf } from './stat.js';
 import type { Style } from './style.js';
 import { wrap } from './wrap.js';
 
@@ -20,7 +21,6 @@ export function formatVerdict(
   notChecked: readonly NotChecked[],
   style: Style,
 ): string {
-  const count = `${problems.length} ${problems.length === 1 ? 'problem' : 'problems'}`;
   const none = notChecked.some(({ failed }) => failed)
     ? style.bad('the check is incomplete: run it again')
     : style.good('no problem found');
@@ -28,6 +28,6 @@ export function formatVerdict(
     '',
     ...notChecked.map(({ names, reason }) => style.warn(`not checked (${reason}): ${names.join(', ')}`)),
     ...(ignored.length > 0 ? [`ignored: ${ignored.join(', ')}`] : []),
-    problems.length === 0 ? none : style.bad(count),
+    problems.length === 0 ? none : style.bad(countOf(problems.length, 'problem')),
   ].join('\n');
 }

@@ -3,7 +3,7 @@ import type { JsonObject } from './output.js';
 import { formatZxid, hexZxid } from '../base/zxid.js';
 
 /** `1 child`, `2 children`. */
-export function countOf(number: number, one: string, many: string): string {
+export function countOf(number: number, one: string, many = `${one}s`): string {
   return `${number} ${number === 1 ? one : many}`;
 }
 
@@ -11,13 +11,13 @@ export function countOf(number: number, one: string, many: string): string {
 export function briefStat(stat: Stat): string {
   const modified = new Date(stat.mtime).toISOString();
   const owner = stat.ephemeralOwner === 0n ? '' : ` · ephemeral, of session ${hexZxid(stat.ephemeralOwner)}`;
-  return `${countOf(stat.dataLength, 'byte', 'bytes')} · ${countOf(stat.numChildren, 'child', 'children')} · written at zxid ${formatZxid(stat.mzxid)}, ${modified}${owner}`;
+  return `${countOf(stat.dataLength, 'byte')} · ${countOf(stat.numChildren, 'child', 'children')} · written at zxid ${formatZxid(stat.mzxid)}, ${modified}${owner}`;
 }
 
 /** The summary that `ls --stat` prints after each name. */
 export function listStat(stat: Stat): string {
   const owner = stat.ephemeralOwner === 0n ? '' : ' · ephemeral';
-  return `version ${stat.version} · ${countOf(stat.dataLength, 'byte', 'bytes')} · ${countOf(stat.numChildren, 'child', 'children')} · mzxid ${formatZxid(stat.mzxid)}${owner}`;
+  return `version ${stat.version} · ${countOf(stat.dataLength, 'byte')} · ${countOf(stat.numChildren, 'child', 'children')} · mzxid ${formatZxid(stat.mzxid)}${owner}`;
 }
 
 /** For programs; 64-bit numbers as `0x...`. */

@@ -1,5 +1,5 @@
-import { spawnSync } from 'node:child_process';
 import { basename, dirname } from 'node:path';
+import { runGit } from '../base/run-git.js';
 import { showName } from '../output/bytes.js';
 import type { Output } from '../output/output.js';
 
@@ -16,7 +16,5 @@ export function noteRepository(output: Output, ...files: readonly string[]): voi
 }
 
 function isVisibleToGit(file: string): boolean {
-  // The configuration of a repository can name a program as its file system monitor.
-  const words = ['-c', 'core.fsmonitor=false', '-C', dirname(file), 'check-ignore', '-q', `./${basename(file)}`];
-  return spawnSync('git', words, { stdio: 'ignore' }).status === NOT_IGNORED;
+  return runGit(dirname(file), 'check-ignore', '-q', `./${basename(file)}`).status === NOT_IGNORED;
 }

@@ -1,8 +1,8 @@
-import { spawnSync } from 'node:child_process';
 import { existsSync, opendirSync, readFileSync, realpathSync, type Stats, statSync } from 'node:fs';
 import { isAbsolute, join, relative, sep } from 'node:path';
 import { findPathProblem } from '@zkl/client-sdk/inspect';
 import { decodeIfText, type InvisibleBytes, invisibleBytesOf } from '../base/decode-text.js';
+import { runGit } from '../base/run-git.js';
 import { type Entry, forEachItem, nameOf, parentOf, toAbsolute, type Tree } from './entry.js';
 import { invalidInput } from './errors.js';
 import { spooled } from './spool.js';
@@ -58,24 +58,8 @@ function isExcluded(path: string, { exclude }: FileFilter): boolean {
 
 /** The relative paths of the files and directories that git ignores. Empty outside a repository. */
 function ignoredByGit(directory: string): ReadonlySet<string> {
-  // The configuration of a repository can name a program as its file system monitor.
-  const words = [
-    '-c',
-    'core.fsmonitor=false',
-    '-C',
-    directory,
-    'ls-files',
-    '-z',
-    '--others',
-    '--ignored',
-    '--exclude-standard',
-    '--directory',
-  ];
-  const { status, stdout } = spawnSync('git', words, {
-    encoding: 'utf8',
-    stdio: ['ignore', 'pipe', 'ignore'],
-    maxBuffer: 2 ** 26,
-  });
+  const words = ['ls-files', '-z', '--others', '--ignored', '--exclude-standard', '--directory'];
+  const { status, stdout } = runGit(directory, ...words);
   const names = status === 0 ? stdout.split('\0').slice(0, -1) : [];
   return new Set(names.map((name) => (name === './' ? '' : `/${name.replace(/\/$/, '')}`)));
 }

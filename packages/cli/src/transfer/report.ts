@@ -26,9 +26,9 @@ export class Examples {
   }
 
   /** Such as `5 znodes (/a, /b, /c, ...)`. */
-  describe(one: string, many = `${one}s`): string {
+  describe(noun: string): string {
     const more = this.count > EXAMPLES_MAX ? ', ...' : '';
-    return `${countOf(this.count, one, many)} (${this.#paths.join(', ')}${more})`;
+    return `${countOf(this.count, noun)} (${this.#paths.join(', ')}${more})`;
   }
 }
 

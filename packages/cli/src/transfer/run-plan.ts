@@ -154,7 +154,7 @@ async function survey(
 
 function summarize(totals: Totals, dryRun: boolean, transactions: number, unchangedText = 'up to date'): string {
   const { create, update, delete: remove, unchanged } = totals;
-  if (transactions === 0) return `no changes: ${countOf(unchanged.count, 'znode', 'znodes')} ${unchangedText}`;
+  if (transactions === 0) return `no changes: ${countOf(unchanged.count, 'znode')} ${unchangedText}`;
   if (dryRun) return `dry run: ${describePlan(totals, transactions)}`;
   return `${create.count} created, ${update.count} updated, ${remove.count} deleted, ${unchanged.count} unchanged${describeCounters(totals, 'advanced')}`;
 }
@@ -166,7 +166,7 @@ function describePlan(totals: Totals, transactions: number): string {
 }
 
 function describeCounters({ advance }: Totals, verb: string): string {
-  return advance.count === 0 ? '' : `, ${countOf(advance.count, 'sequence counter', 'sequence counters')} ${verb}`;
+  return advance.count === 0 ? '' : `, ${countOf(advance.count, 'sequence counter')} ${verb}`;
 }
 
 async function write(

@@ -86,8 +86,7 @@ export function showLastChanges({ output }: Context, recent: Changes, options: L
   for (const [index, line] of shown.entries())
     output.note(`${String(index + 1).padStart(3)}  ${describeLine(line)}  ${optionsOf(selectionOf([line])).join(' ')}`);
   const all = options.isFromLog ? 'see above' : `--limit ${Math.min(shown.length + omitted, LIMIT_MAX)} lists more`;
-  if (omitted > 0)
-    output.note(`not listed: ${countOf(omitted, 'earlier or repeated line', 'earlier or repeated lines')}; ${all}`);
+  if (omitted > 0) output.note(`not listed: ${countOf(omitted, 'earlier or repeated line')}; ${all}`);
   const fenced = recent.listing.changes.findLast((change) => recent.znodes.isFencedWrite(change));
   if (fenced !== undefined)
     output.note(`the writes of lock holders are listed only for the znode itself, such as ${showName(fenced.path)}`);

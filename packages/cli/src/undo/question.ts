@@ -42,7 +42,7 @@ export function describeUndo(
   const timeMs = backup?.timeMs ?? undone[0]?.timeMs ?? 0;
   const time = timeMs === 0 ? '' : `${backup ? 'at' : 'before'} ${new Date(timeMs).toISOString()}, `;
   const origin = isForeign ? ', which is of ANOTHER CLUSTER, or from before a restore' : '';
-  const writes = countOf(new Set(undone.map((each) => each.zxid)).size, 'write', 'writes');
+  const writes = countOf(new Set(undone.map((each) => each.zxid)).size, 'write');
   return [
     `${root} on ${cluster.text}`,
     only ? `loses ${writes}, and keeps all others` : `goes back to its state ${time}at zxid ${formatZxid(zxid)}`,

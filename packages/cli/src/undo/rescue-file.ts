@@ -1,11 +1,12 @@
 import { randomUUID } from 'node:crypto';
-import { rename, rm, writeFile } from 'node:fs/promises';
+import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { replaceFile } from '../base/replace-file.js';
 import type { Context } from '../framework/context.js';
 import { commandLine } from '../framework/command-line.js';
-import { refused } from '../transfer/errors.js';
 import type { Entry } from '../transfer/entry.js';
+import { refused } from '../transfer/errors.js';
 import { isWrite, type Step } from '../transfer/plan.js';
 import { inChunks } from '../transfer/report.js';
 import { OPERATIONS_MAX } from '../transfer/write-changes.js';
@@ -43,7 +44,7 @@ export class RescueFile {
   async save(): Promise<void> {
     const { signal } = this.#context;
     try {
-      await this.#write(this.#file, new Set(), signal);
+      await this.#write(new Set(), signal);
     } catch (error) {
       if (signal.aborted) throw error;
       const what = `cannot write ${this.#file}: ${(error as Error).message}`;
@@ -68,18 +69,15 @@ export class RescueFile {
     }
     const exists = (path: string): Promise<unknown> => client.exists(path, { timeoutMs: OUTCOME_TIMEOUT_MS });
     const stats = await Promise.all(uncertain.map((path) => exists(path).catch(() => undefined)));
-    const next = `${this.#file}.new`;
-    await this.#write(next, new Set(uncertain.filter((_, at) => stats[at])))
-      .then(() => rename(next, this.#file))
-      .catch(() => rm(next, { force: true }));
+    await this.#write(new Set(uncertain.filter((_, at) => stats[at]))).catch(() => undefined);
   }
 
   async remove(): Promise<void> {
     await rm(this.#file, { force: true });
   }
 
-  #write(file: string, omitted: ReadonlySet<string>, signal?: AbortSignal): Promise<void> {
-    return writeFile(file, inChunks(exportText(this.#entries(omitted))), { flag: 'wx', mode: 0o600, signal });
+  #write(omitted: ReadonlySet<string>, signal?: AbortSignal): Promise<void> {
+    return replaceFile(this.#file, inChunks(exportText(this.#entries(omitted))), { mode: 0o600, signal });
   }
 
   *#remaining(): Generator<Step> {

@@ -2,9 +2,9 @@ import { type CatchUp, describeCatchUp, restartAndCatchUp } from '../../cluster/
 import { type FailoverEvent, killLeader } from '../../cluster/failover.js';
 import type { ProcessCluster } from '../../cluster/process-cluster.js';
 import { CommandError, UsageError } from '../../output/explain-error.js';
-import type { JsonObject } from '../../output/output.js';
+import { jsonZxid } from '../../output/facts.js';
 import type { Style } from '../../output/style.js';
-import { counterOf, epochOf, formatZxid, hexZxid } from '../../base/zxid.js';
+import { formatZxid, hexZxid } from '../../base/zxid.js';
 import type { CommandSpec } from '../../framework/command.js';
 import type { Context } from '../../framework/context.js';
 import { serverId } from '../../framework/option-parsers.js';
@@ -126,10 +126,6 @@ function showEvent({ output }: Context, event: FailoverEvent): void {
     object,
     () => `${output.style.quiet(`${event.atMs.toFixed(0).padStart(6)} ms`)}  ${describeEvent(event, output.style)}`,
   );
-}
-
-function jsonZxid(zxid: bigint): JsonObject {
-  return { zxid: hexZxid(zxid), epoch: epochOf(zxid), counter: counterOf(zxid) };
 }
 
 /** Describes one failover event for the timeline. */

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Client } from '@zkl/client-sdk';
 import { notCheckedOf, observationsOf, PROBLEMS, problemsOf, serverNotesOf } from '@zkl/client-sdk/internal/problems';
-import { onAbort } from '@zkl/client-sdk/signals';
+import { joinSignals } from '@zkl/client-sdk/signals';
 import { CatchUpWait } from '../../status/catch-up-wait.js';
 import { readStatus } from '../../status/read-status.js';
 import type { Context } from '../../framework/context.js';
@@ -94,10 +94,8 @@ async function waitUntilCaughtUp(context: Context): Promise<void> {
   const { connection, output, signal: interrupt } = context;
   const timeoutMs = context.timeoutMs ?? connection.settings.givenTimeoutMs ?? WAIT_TIMEOUT_MS;
   const hasDefaultEndpoints = connection.settings.endpoints === undefined;
-  const end = new AbortController();
-  const { signal } = end;
-  const timer = setTimeout(() => end.abort(), timeoutMs);
-  const stopListening = onAbort(interrupt, () => end.abort(interrupt.reason));
+  using limit = joinSignals([interrupt], timeoutMs);
+  const { signal } = limit;
   const wait = new CatchUpWait();
   let awaited = 'all servers to respond';
   const notice = setTimeout(() => output.noteOnTerminal(`waiting for ${awaited}`), QUIET_WAIT_MS);
@@ -127,8 +125,6 @@ async function waitUntilCaughtUp(context: Context): Promise<void> {
       'Do not stop another server. `zkl status` shows what is wrong, and --timeout allows more time.',
     );
   } finally {
-    clearTimeout(timer);
     clearTimeout(notice);
-    stopListening();
   }
 }

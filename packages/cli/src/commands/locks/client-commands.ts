@@ -86,12 +86,12 @@ export async function endSessionsOf(context: Context, { caller, address }: Clien
     cursor = page.next;
   } while (cursor !== undefined);
   const owner = showName([caller && `caller ${caller}`, address && `address ${address}`].filter(Boolean).join(' at '));
-  const skipped = `skipped ${countOf(unknown, 'session', 'sessions')} whose client no responding server knows: see \`sessions\``;
+  const skipped = `skipped ${countOf(unknown, 'session')} whose client no responding server knows: see \`sessions\``;
   if (ids.length === 0) {
     const message = `there is no session of ${owner}${unknown > 0 ? `; ${skipped}` : ''}`;
     throw new CommandError('NO_SESSION', message, 'Check the name or address with `clients`.');
   }
-  const what = `${countOf(ids.length, 'session', 'sessions')} of ${owner}`;
+  const what = `${countOf(ids.length, 'session')} of ${owner}`;
   let isAnnounced = false;
   const onProgress = (expiresInMs: number): void => {
     if (!isAnnounced) output.note(`waiting about ${formatSpan(expiresInMs)} for ${what} to expire`);

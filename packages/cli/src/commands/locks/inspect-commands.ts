@@ -117,10 +117,10 @@ async function locks(
   if (output.json) for (const lock of items) output.answer({ command: 'locks', ...jsonLock(lock) }, () => '');
   // On standard error, so that a filter such as grep cannot hide it.
   if (more && !output.json)
-    output.note(output.style.warn(`stopped at ${countOf(items.length, 'lock', 'locks')}: raise --limit`));
+    output.note(output.style.warn(`stopped at ${countOf(items.length, 'lock')}: raise --limit`));
   await answerReport(context, { command: 'locks', locks: items.length, more, deadlocks }, () => {
     if (items.length === 0) return `no ${contended ? 'contended ' : ''}locks at or below ${showName(path)}`;
-    const count = countOf(items.length, 'lock', 'locks');
+    const count = countOf(items.length, 'lock');
     return [
       formatLocks(items, output.style, output.columns),
       more ? `${count}; there may be more: see --limit` : count,
@@ -163,7 +163,7 @@ async function sessions(context: Context, options: OptionValues<[ReturnType<type
     const count =
       items.length < total && more
         ? `${items.length} of ${total} sessions: see --limit`
-        : countOf(items.length, 'session', 'sessions');
+        : countOf(items.length, 'session');
     return `${formatSessions(items, output.style, output.columns)}\n${count}`;
   });
 }

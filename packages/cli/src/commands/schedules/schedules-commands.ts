@@ -241,7 +241,7 @@ function summarize({ jobs, limit }: Listing, path: string | undefined): string {
   if (jobs.length === 0) return path === undefined ? `no jobs${note}` : `no jobs under ${showName(path)}`;
   const paused = jobs.filter(({ isPaused }) => isPaused).length;
   const problems = `${jobs.filter(hasProblems).length || 'none'} with problems`;
-  return `${countOf(jobs.length, 'job', 'jobs')}, ${problems}${paused > 0 ? `, ${paused} paused` : ''}${note}`;
+  return `${countOf(jobs.length, 'job')}, ${problems}${paused > 0 ? `, ${paused} paused` : ''}${note}`;
 }
 
 function showList(output: Output, path: string | undefined, listing: Listing, onlyProblems: boolean): void {

@@ -124,8 +124,8 @@ function showGap({ output }: Context, after: Moment, through: Moment): void {
 }
 
 function describeRange(counts: Record<'changes' | 'gaps', number>, from: Moment, to: Moment): string {
-  const gaps = counts.gaps === 0 ? '' : ` and ${countOf(counts.gaps, 'gap', 'gaps')}`;
-  const found = `${countOf(counts.changes, 'change', 'changes')}${gaps}`;
+  const gaps = counts.gaps === 0 ? '' : ` and ${countOf(counts.gaps, 'gap')}`;
+  const found = `${countOf(counts.changes, 'change')}${gaps}`;
   return `${found}; read the log after ${describeMoment(from)}, up to ${describeMoment(to)}`;
 }
 

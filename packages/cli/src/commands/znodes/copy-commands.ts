@@ -97,7 +97,7 @@ async function copy(
       return [...source.notes, ...rewinds.finish(options)];
     },
     summary: () =>
-      `${style.good(isMove ? 'moved' : 'copied')} ${countOf(source.count, 'znode', 'znodes')} from ${showName(from)} to ${showName(to)}`,
+      `${style.good(isMove ? 'moved' : 'copied')} ${countOf(source.count, 'znode')} from ${showName(from)} to ${showName(to)}`,
     resumeHint: isMove ? `${RESUME_HINT} If ${from} no longer exists, the move is complete.` : RESUME_HINT,
     changedHint: (isPartial) =>
       isPartial

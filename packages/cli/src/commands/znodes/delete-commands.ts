@@ -75,7 +75,7 @@ async function remove(context: Context, command: string, typed: readonly string[
       await answer(context, { ...attribution(result), elapsedMs }, object, () =>
         result.counts.map(
           (count, index) =>
-            `${output.style.good('deleted')} ${showName(paths[index] ?? '')}${count === 1 ? '' : `: ${countOf(count, 'znode', 'znodes')}`}`,
+            `${output.style.good('deleted')} ${showName(paths[index] ?? '')}${count === 1 ? '' : `: ${countOf(count, 'znode')}`}`,
         ),
       );
       if (!output.json) for (const warning of warnings) output.note(output.style.warn(warning));

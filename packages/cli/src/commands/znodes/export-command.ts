@@ -89,7 +89,7 @@ async function exportSubtree(context: Context, path: string, options: Options): 
   if (file === undefined) await printAll(output, exportText(source, output.json ? result : undefined), signal);
   else await saveExport(file, inChunks(exportText(source)), signal);
   showNotes(output, notes());
-  const what = `exported ${countOf(source.count, 'znode', 'znodes')} of ${showName(path)}`;
+  const what = `exported ${countOf(source.count, 'znode')} of ${showName(path)}`;
   if (file === undefined) return output.note(output.style.quiet(`${what} at zxid ${formatZxid(exportedAt)}`));
   // `answer` would ask the cluster for its leader.
   if (options.from !== undefined)

@@ -34,7 +34,7 @@ export async function requireNoHeldLock(context: Context, paths: readonly string
     );
   }
   if (ephemerals[0] === undefined) return [];
-  const count = countOf(ephemerals.length, 'ephemeral znode', 'ephemeral znodes');
+  const count = countOf(ephemerals.length, 'ephemeral znode');
   return [`warning: this included at least ${count} of a live session, such as ${showName(ephemerals[0])}.`];
 }
 

@@ -67,7 +67,7 @@ async function listSubtree(context: Context, path: string, options: Options): Pr
   }
   const facts = { consistency: read.consistency, elapsedMs: performance.now() - began };
   const object = { command: 'ls', path, recursive: true, descendants: listed };
-  return summarize(context, facts, object, countOf(listed, 'znode', 'znodes'));
+  return summarize(context, facts, object, countOf(listed, 'znode'));
 }
 
 /**

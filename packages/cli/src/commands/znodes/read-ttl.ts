@@ -1,9 +1,7 @@
 import { isZklError, type CallOptions, type Client, type Stat } from '@zkl/client-sdk';
 import { Inspector } from '@zkl/client-sdk/inspect';
+import { unitMs } from '../../framework/option-parsers.js';
 import type { JsonObject } from '../../output/output.js';
-
-/** The units of `--ttl`, largest first. */
-const UNITS = Object.entries({ d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000, ms: 1 });
 
 /** What `stat` adds for a TTL znode. It takes another request, because a stat has no TTL. */
 export async function readTtl(
@@ -17,10 +15,10 @@ export async function readTtl(
     const { ttlMs } = await new Inspector(client).describeZnode(path, options);
     if (ttlMs === undefined) return { fields: {}, lines: [] };
     // The exact value, because `put --ttl` renews only a znode that has the same one.
-    const [unit, unitMs] = UNITS.find(([, ms]) => ttlMs % ms === 0)!;
+    const [unit, size] = Object.entries(unitMs).findLast(([, ms]) => ttlMs % ms === 0)!;
     const from = new Date(stat.mtime + ttlMs).toISOString();
     const expiry = stat.numChildren > 0 ? 'does not expire while it has children' : `expires after ${from}`;
-    return { fields: { ttlMs }, lines: line(`${ttlMs / unitMs}${unit}   ${expiry}`) };
+    return { fields: { ttlMs }, lines: line(`${ttlMs / size}${unit}   ${expiry}`) };
   } catch (error) {
     // The stat is still of use.
     if (!isZklError(error) || error.code === 'ABORTED') throw error;

@@ -51,7 +51,7 @@ export async function showRecentChanges(
   const list = { limit: options.limit, isWanted };
   const byAuthor = recursive === true && output.json && { lastChanges: lastChangesOf(recent, list) };
   output.answer({ command: 'history', path, changes: shown.length, more, ...range, notes, ...byAuthor }, () => {
-    const count = `${more ? `the last ${shown.length} of ` : ''}${countOf(changes.length, 'change', 'changes')}`;
+    const count = `${more ? `the last ${shown.length} of ` : ''}${countOf(changes.length, 'change')}`;
     const start = rememberedAfter === 0n ? 'every change' : `every change after zxid ${formatZxid(rememberedAfter)}`;
     return output.style.quiet(`${count}${more ? ': see --limit' : ''}; the change history has ${start}`);
   });

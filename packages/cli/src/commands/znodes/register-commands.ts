@@ -6,6 +6,7 @@ import { type CommandSpec, defineCommand, type OptionSpec } from '../../framewor
 import type { OptionValues } from '../../framework/option-values.js';
 import { answer, callOptions, timed } from '../../framework/context.js';
 import * as parsers from '../../framework/option-parsers.js';
+import type { Facts } from '../../output/facts.js';
 
 /** The options of every command that reads. */
 export const readOptions = [
@@ -46,7 +47,7 @@ export const registerCommands: readonly CommandSpec[] = [
       const { result, elapsedMs } = await timed(() => client.register.write(value, { ...callOptions(context) }));
       const facts = { ...attribution(result), version: result.version, elapsedMs };
       await answer(context, facts, { command: 'write', value }, () => [
-        `${context.output.style.good('written')} ${showText(value)}`,
+        `${context.output.style.good('written')} ${showValue(Buffer.from(value))}`,
       ]);
     },
   },
@@ -68,9 +69,9 @@ export const registerCommands: readonly CommandSpec[] = [
       const facts = { ...attribution(result), version, elapsedMs };
       await answer(context, facts, { command: 'guess', value, matched }, () => {
         const { style } = context.output;
-        if (matched) return [`${style.good('hit')}: the value is ${showText(value)}`];
+        if (matched) return [`${style.good('hit')}: the value is ${showValue(Buffer.from(value))}`];
         return [
-          `${style.warn('miss')}: the value is not ${showText(value)}${version === 0 ? ' (nothing was written yet)' : ''}`,
+          `${style.warn('miss')}: the value is not ${showValue(Buffer.from(value))}${version === 0 ? ' (nothing was written yet)' : ''}`,
         ];
       });
     },
@@ -113,11 +114,7 @@ export function attribution(result: {
   readonly zxid: bigint;
   readonly serverId?: number;
   readonly leaderId?: number;
-}): {
-  readonly zxid: bigint;
-  readonly server: number | undefined;
-  readonly leader: number | undefined;
-} {
+}): Pick<Facts, 'zxid' | 'server' | 'leader'> {
   return { zxid: result.zxid, server: result.serverId, leader: result.leaderId };
 }
 
@@ -125,8 +122,4 @@ export function attribution(result: {
 function valueOf(words: readonly string[]): string {
   if (words.length === 1 || !words[0]?.startsWith('/')) return words.join(' ');
   throw new UsageError('the register has no path', 'To write a znode, use `put`. If this is one value, quote it.');
-}
-
-function showText(value: string): string {
-  return showValue(new TextEncoder().encode(value));
 }

@@ -146,7 +146,7 @@ async function showUsage(context: Context, root: string, options: OptionValues<t
   }
   const more = count - rows.length;
   await answer(context, facts, { command: 'du', subtrees: rows.length, more }, () =>
-    more === 0 ? [] : [output.style.quiet(`${countOf(more, 'more subtree', 'more subtrees')}: see --top`)],
+    more === 0 ? [] : [output.style.quiet(`${countOf(more, 'more subtree')}: see --top`)],
   );
 }
 
@@ -197,9 +197,7 @@ async function find(context: Context, root: string, options: OptionValues<typeof
   await printAll(output, lines(), context.signal);
   // In a pipe, scripts treat every line as a path.
   if (!output.json && !output.isTerminal) return;
-  await answer(context, facts, { command: 'find', found: count }, () => [
-    output.style.quiet(countOf(count, 'znode', 'znodes')),
-  ]);
+  await answer(context, facts, { command: 'find', found: count }, () => [output.style.quiet(countOf(count, 'znode'))]);
 }
 
 function globToRegExp(pattern: string): RegExp {

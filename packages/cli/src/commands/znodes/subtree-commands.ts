@@ -121,7 +121,7 @@ function showQuota(quota: Quota, count: number, bytes: number): string[] {
   const against = (soft: number | undefined, hard: number | undefined): string =>
     `${soft === undefined ? '' : ` · soft limit ${soft}`}${hard === undefined ? '' : ` · hard limit ${hard}`}`;
   return [
-    `${countOf(count, 'znode', 'znodes')}${against(quota.countSoft, quota.countHard)}`,
-    `${countOf(bytes, 'byte', 'bytes')}${against(quota.bytesSoft, quota.bytesHard)}`,
+    `${countOf(count, 'znode')}${against(quota.countSoft, quota.countHard)}`,
+    `${countOf(bytes, 'byte')}${against(quota.bytesSoft, quota.bytesHard)}`,
   ];
 }

@@ -101,7 +101,7 @@ async function show(
       (step, index) => `  ${style.quiet(`${showName(steps[index]?.text ?? '')} ->`)} ${showStep(step, style)}`,
     );
   if (committed) {
-    const headline = `${output.style.good('done')}: ${countOf(results.length, 'step', 'steps')}${ofBranch}`;
+    const headline = `${output.style.good('done')}: ${countOf(results.length, 'step')}${ofBranch}`;
     await answer(context, facts, object, () => [headline, ...lines(output.style)]);
     return undefined;
   }
@@ -135,7 +135,7 @@ function showStep(step: StepResult, style: Style): string {
     case 'set':
       return `${style.good('set')} to version ${step.stat.version}`;
     case 'deleted':
-      return `${style.good('deleted')} ${countOf(step.deleted, 'znode', 'znodes')}`;
+      return `${style.good('deleted')} ${countOf(step.deleted, 'znode')}`;
     case 'got':
       return `${style.value(showValue(step.data))} ${briefStat(step.stat)}`;
     case 'existed':

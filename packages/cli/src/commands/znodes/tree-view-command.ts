@@ -50,7 +50,7 @@ export const treeViewCommand: CommandSpec = defineCommand({
     const { result, elapsedMs } = await timed(() => drawChildren(walk, path, '', 1));
     const { shown, isTruncated, unreadable } = walk;
     const facts = { ...attribution(result), consistency: read.consistency, elapsedMs };
-    const count = `${countOf(shown, 'znode', 'znodes')}${isTruncated ? '; there are more: see --limit and --depth' : ''}`;
+    const count = `${countOf(shown, 'znode')}${isTruncated ? '; there are more: see --limit and --depth' : ''}`;
     const summary = { command: 'tree', path, descendants: shown, more: isTruncated };
     await answer(context, facts, { ...summary, ...(unreadable.length > 0 && { unreadable }) }, () => [
       output.style.quiet(count),

@@ -2,10 +2,11 @@ import type { Client, SnapshotNode, WatchEvent } from '@zkl/client-sdk';
 import { programOf } from '@zkl/client-sdk/internal';
 import { jsonValue, showName, showValue } from '../../output/bytes.js';
 import { UsageError } from '../../output/explain-error.js';
+import { jsonZxid } from '../../output/facts.js';
 import type { JsonObject, Output } from '../../output/output.js';
 import { countOf } from '../../output/stat.js';
 import type { Style } from '../../output/style.js';
-import { counterOf, epochOf, formatZxid, hexZxid } from '../../base/zxid.js';
+import { formatZxid } from '../../base/zxid.js';
 import { type CommandSpec, defineCommand } from '../../framework/command.js';
 import type { Context } from '../../framework/context.js';
 import { integerIn, typedZxid } from '../../framework/option-parsers.js';
@@ -131,7 +132,7 @@ function formatEvent(event: WatchEvent, withData: boolean, style: Style): string
   const value = (data: Uint8Array | null | undefined): string => (withData ? `  ${style.value(showValue(data))}` : '');
   if (event.type === 'reset') {
     const { reason, zxid: at, nodes } = event;
-    const head = `${style.quiet(formatZxid(at))}  ${style.warn('reset')}  ${reasons[reason]}: ${countOf(nodes.length, 'znode', 'znodes')} now`;
+    const head = `${style.quiet(formatZxid(at))}  ${style.warn('reset')}  ${reasons[reason]}: ${countOf(nodes.length, 'znode')} now`;
     return [head, ...nodes.map(({ path, data }) => `  ${showName(path)}${value(data)}`)].join('\n');
   }
   const { type, path, zxid: at, data } = event;
@@ -140,7 +141,7 @@ function formatEvent(event: WatchEvent, withData: boolean, style: Style): string
 }
 
 function jsonEvent(event: WatchEvent, withData: boolean): JsonObject {
-  const at = { zxid: hexZxid(event.zxid), epoch: epochOf(event.zxid), counter: counterOf(event.zxid) };
+  const at = jsonZxid(event.zxid);
   const value = (data: Uint8Array | null | undefined): JsonObject => (withData ? jsonValue(data) : {});
   if (event.type === 'reset') {
     const node = ({ path, stat, data }: SnapshotNode): JsonObject => ({ path, version: stat.version, ...value(data) });
