@@ -71,16 +71,9 @@ export async function writeClusterFile(folder: string, cluster: ClusterFile): Pr
 export async function findClusterFolder(from: string): Promise<string | undefined> {
   for (let here = resolve(from); ; here = dirname(here)) {
     const folder = join(here, CLUSTER_FOLDER);
-    if (await isFile(join(folder, CLUSTER_FILE))) return folder;
+    const found = await stat(join(folder, CLUSTER_FILE)).catch(() => undefined);
+    if (found?.isFile()) return folder;
     if (dirname(here) === here) return undefined;
-  }
-}
-
-async function isFile(path: string): Promise<boolean> {
-  try {
-    return (await stat(path)).isFile();
-  } catch {
-    return false;
   }
 }
 

@@ -12,7 +12,7 @@ const ATTEMPTS_MAX = 500;
 /** Whether `port` on `host` can be listened on at this moment. */
 export async function isPortFree(host: string, port: number): Promise<boolean> {
   const server = await tryListen(host, port);
-  await close(server);
+  await server?.[Symbol.asyncDispose]();
   return server !== undefined;
 }
 
@@ -41,7 +41,7 @@ export async function findFreePorts(host: string, count: number, except: readonl
     }
     return [...held.keys()];
   } finally {
-    await Promise.all([...held.values()].map(close));
+    await Promise.all([...held.values()].map((server) => server[Symbol.asyncDispose]()));
   }
 }
 
@@ -50,12 +50,5 @@ function tryListen(host: string, port: number): Promise<Server | undefined> {
     const server = createServer();
     server.once('error', () => resolve(undefined));
     server.listen({ host, port, exclusive: true }, () => resolve(server));
-  });
-}
-
-function close(server: Server | undefined): Promise<void> {
-  return new Promise((resolve) => {
-    if (server) server.close(() => resolve());
-    else resolve();
   });
 }

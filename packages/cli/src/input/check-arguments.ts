@@ -1,6 +1,6 @@
+import { isUtf8 } from 'node:buffer';
 import { readFile } from 'node:fs/promises';
 import { UsageError } from '../output/explain-error.js';
-import { decoderOf } from '../base/decode-text.js';
 
 /** On Linux, this file has the raw bytes of the process's arguments. */
 const OWN_COMMAND_LINE = '/proc/self/cmdline';
@@ -14,13 +14,9 @@ const OWN_COMMAND_LINE = '/proc/self/cmdline';
 export async function checkArguments(words: readonly string[]): Promise<void> {
   if (!words.some((word) => word.includes('\ufffd'))) return;
   const bytes = await readFile(OWN_COMMAND_LINE).catch(() => undefined);
-  if (!bytes) return;
-  try {
-    decoderOf('utf-8').decode(bytes);
-  } catch {
-    throw new UsageError(
-      'an argument is not valid UTF-8: the terminal or script probably uses a legacy encoding',
-      'Switch to UTF-8. To store arbitrary bytes, use `set` or `create` with --from-file.',
-    );
-  }
+  if (!bytes || isUtf8(bytes)) return;
+  throw new UsageError(
+    'an argument is not valid UTF-8: the terminal or script probably uses a legacy encoding',
+    'Switch to UTF-8. To store arbitrary bytes, use `set` or `create` with --from-file.',
+  );
 }

@@ -1,14 +1,9 @@
+import { isUtf8 } from 'node:buffer';
 import { escapeControls } from '@zkl/client-sdk/inspect';
-
-const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 /** The bytes as text; undefined when they are not UTF-8. */
 export function asText(bytes: Uint8Array): string | undefined {
-  try {
-    return decoder.decode(bytes);
-  } catch {
-    return undefined;
-  }
+  return isUtf8(bytes) ? Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString() : undefined;
 }
 
 /** Maximum number of bytes shown for a binary value. */

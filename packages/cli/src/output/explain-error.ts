@@ -83,7 +83,7 @@ export function explainError(
     return plain(error.code, error.message, error.hint, wrongUsage.has(error.code) ? EXIT_USAGE : EXIT_FAILED);
   if (error instanceof UsageError) return plain('USAGE', error.message, error.hint, EXIT_USAGE);
   if (error instanceof CommandError) return plain(error.code, error.message, error.hint, error.exitCode, error.effect);
-  if (isAbort(error))
+  if (error instanceof Error && error.name === 'AbortError')
     return plain(
       'INTERRUPTED',
       'interrupted',
@@ -227,10 +227,4 @@ function hintOf(error: ZklError, isLocal: boolean, command: string): string | un
     return `${missingZnodeHint(error.path)}${isCreatable ? ' `create -p` and `put` create a znode with its missing parents.' : ''}`;
   }
   return (isLocal ? localHints : hints)[error.code] ?? (error.retryable ? 'Try again.' : undefined);
-}
-
-function isAbort(error: unknown): boolean {
-  return (
-    error instanceof Error && (error.name === 'AbortError' || (error as NodeJS.ErrnoException).code === 'ABORT_ERR')
-  );
 }

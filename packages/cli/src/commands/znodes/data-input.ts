@@ -1,4 +1,5 @@
 import { createReadStream, fstatSync } from 'node:fs';
+import { addAbortSignal } from 'node:stream';
 import { VALUE_BYTES_LIMIT_MAX } from '@zkl/client-sdk/internal';
 import { invisibleBytesOf } from '../../base/decode-text.js';
 import { UsageError } from '../../output/explain-error.js';
@@ -68,9 +69,7 @@ async function readFile(context: Context, file: string): Promise<Uint8Array> {
       'Specify a file, or run the command outside the shell.',
     );
   const { signal } = context;
-  const input = file === '-' ? process.stdin : createReadStream(file);
-  const onAbort = (): void => void input.destroy(signal.reason as Error);
-  signal.addEventListener('abort', onAbort, { once: true });
+  const input = addAbortSignal(signal, file === '-' ? process.stdin : createReadStream(file));
   const chunks: Uint8Array[] = [];
   let length = 0;
   try {
@@ -86,8 +85,6 @@ async function readFile(context: Context, file: string): Promise<Uint8Array> {
       `the data cannot be read: ${(error as Error).message}`,
       'Check the path and the permissions of the file.',
     );
-  } finally {
-    signal.removeEventListener('abort', onAbort);
   }
   const data = Buffer.concat(chunks);
   const invisible = invisibleBytesOf(data).join(' and ');

@@ -1,3 +1,4 @@
+import { addAbortSignal } from 'node:stream';
 import type { StepResult, TransactionResult } from '@zkl/client-sdk';
 import { requireText, textLines } from '../../input/text-lines.js';
 import { showName, showValue, jsonValue } from '../../output/bytes.js';
@@ -59,17 +60,11 @@ async function readInput({ output, shell, signal }: Context): Promise<Transactio
   const { stdin } = process;
   if (stdin.isTTY)
     output.note(output.style.quiet('enter one statement per line, then press Ctrl-D to send the transaction'));
-  const onAbort = (): void => void stdin.destroy(signal.reason as Error);
-  signal.addEventListener('abort', onAbort, { once: true });
   const lines: string[] = [];
-  try {
-    for await (const line of textLines(stdin)) {
-      lines.push(requireText(line));
-      if (lines.length > LINES_MAX)
-        throw new UsageError(`the transaction has more than ${LINES_MAX} lines`, 'Split it into smaller transactions.');
-    }
-  } finally {
-    signal.removeEventListener('abort', onAbort);
+  for await (const line of textLines(addAbortSignal(signal, stdin))) {
+    lines.push(requireText(line));
+    if (lines.length > LINES_MAX)
+      throw new UsageError(`the transaction has more than ${LINES_MAX} lines`, 'Split it into smaller transactions.');
   }
   return readLines(lines);
 }
