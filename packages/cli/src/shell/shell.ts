@@ -3,7 +3,7 @@ import { withoutSpelling } from '../framework/command-line.js';
 import type { Connection, Context, ShellControl, WorkingDirectory } from '../framework/context.js';
 import { requireDashes } from '../framework/dropped-dashes.js';
 import { type Invocation, parseInvocation } from '../framework/program.js';
-import { requireText, type TextLine, textLines } from '../input/text-lines.js';
+import { requireText, textLines } from '../input/text-lines.js';
 import { showName } from '../output/bytes.js';
 import { EXIT_FAILED, EXIT_INTERRUPTED, EXIT_OK, EXIT_UNKNOWN, UsageError } from '../output/explain-error.js';
 import type { Output } from '../output/output.js';
@@ -24,7 +24,7 @@ export interface ShellOptions {
   readonly connection: Connection;
   readonly output: Output;
   readonly version: string;
-  readonly input: NodeJS.ReadableStream;
+  readonly input: NodeJS.ReadStream;
   readonly screen: NodeJS.WritableStream;
   /**
    * Whether input and output are a terminal. Enables the prompt, editing, completion and history.
@@ -54,7 +54,6 @@ class Shell {
   readonly #options: ShellOptions;
   readonly #lines: string[];
   readonly #typed: TypedLines | undefined;
-  readonly #piped: PipedLines | undefined;
   readonly #jobs: Jobs;
   readonly #codes = new Set<number>();
   readonly #directory: WorkingDirectory = { current: '/', previous: undefined };
@@ -76,7 +75,7 @@ class Shell {
           complete(table, line, { client: () => connection.client(), directory: this.#directory.current }),
         onInterrupt: () => this.#interrupt(),
       });
-    } else this.#piped = new PipedLines(input);
+    }
     const above = new AbovePrompt(screen, () => this.#typed?.editor);
     const aside = interactive ? output.to({ out: above, error: above }) : output;
     this.#jobs = new Jobs(aside, (code) => this.#note(code));
@@ -126,17 +125,18 @@ class Shell {
     const pending = new PendingCommand();
     let firstLine = 1;
     try {
-      while (!this.#leaving) {
-        const line = await this.#piped?.next();
-        if (!line) return pending.end();
-        if (this.#hasStopped(`before line ${firstLine}`)) return;
+      for await (const line of textLines(this.#options.input)) {
+        if (this.#leaving || this.#hasStopped(`before line ${firstLine}`)) return;
         const command = pending.add(requireText(line));
         if (command === undefined) continue;
         await this.#runLine(command);
-        if (this.#hasStopped(`at line ${firstLine}`)) return;
+        if (this.#hasStopped(`at line ${firstLine}`) || this.#leaving) return;
         firstLine = line.number + 1;
       }
+      pending.end();
     } catch (error) {
+      // An interruption destroys the input, which fails the pending read.
+      if (this.#leaving) return;
       if (!(error instanceof UsageError)) throw error;
       this.#fail(new UsageError(`${error.message}, so nothing from line ${firstLine} on was run`, error.hint));
     }
@@ -263,35 +263,7 @@ class Shell {
   }
 
   #close(): void {
-    this.#typed?.close();
-    this.#piped?.close();
-  }
-}
-
-/** Reads the lines of a file or pipe on demand, so that a long file is never fully in memory. */
-class PipedLines {
-  readonly #input: NodeJS.ReadableStream;
-  readonly #lines: AsyncGenerator<TextLine, void>;
-  #isClosed = false;
-
-  constructor(input: NodeJS.ReadableStream) {
-    this.#input = input;
-    this.#lines = textLines(input as AsyncIterable<Uint8Array>);
-  }
-
-  /** The next line; undefined when there is none, or after `close`. */
-  async next(): Promise<TextLine | undefined> {
-    try {
-      const { value } = await this.#lines.next();
-      return value ?? undefined;
-    } catch (error) {
-      if (this.#isClosed) return undefined;
-      throw error;
-    }
-  }
-
-  close(): void {
-    this.#isClosed = true;
-    (this.#input as { destroy?: () => void }).destroy?.();
+    if (this.#typed) this.#typed.close();
+    else this.#options.input.destroy();
   }
 }
