@@ -1,5 +1,6 @@
 import { isZklError, ZklError } from '@zkl/client-sdk';
 import { partsOf } from '@zkl/client-sdk/internal';
+import { CertificateError } from '@zkl/server/certificates';
 import { pasteable } from '@zkl/server/internal/launch';
 import { ClusterError } from '../cluster/errors.js';
 import { showLines } from './bytes.js';
@@ -81,7 +82,8 @@ export function explainError(
   if (isZklError(error)) return explainZklError(error, isWrite, unknownHint, isLocal, command);
   if (error instanceof ClusterError)
     return plain(error.code, error.message, error.hint, wrongUsage.has(error.code) ? EXIT_USAGE : EXIT_FAILED);
-  if (error instanceof UsageError) return plain('USAGE', error.message, error.hint, EXIT_USAGE);
+  if (error instanceof UsageError || error instanceof CertificateError)
+    return plain('USAGE', error.message, error.hint, EXIT_USAGE);
   if (error instanceof CommandError) return plain(error.code, error.message, error.hint, error.exitCode, error.effect);
   if (error instanceof Error && error.name === 'AbortError')
     return plain(

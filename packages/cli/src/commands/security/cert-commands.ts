@@ -2,7 +2,6 @@ import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import {
   authorityFilesIn,
-  CertificateError,
   describeCertificates,
   writeAuthority,
   writeCertificate,
@@ -66,12 +65,12 @@ export const certCommands: readonly CommandSpec[] = [
     summary: 'create a CA: the certificate ca.pem and the signing key ca.key',
     examples: ['cert ca', 'cert ca --out certs'],
     options: writeFlags(3650),
-    run: explained(async ({ output }, _, options) => {
+    run: async ({ output }, _, options) => {
       const files = await writeAuthority(writeOptionsOf(options));
       output.answer({ command: 'cert ca', ...files }, () => wrote(files));
       output.note('keep ca.key secret: it can sign a certificate for any identity, and servers do not need it');
       noteRepository(output, files.keyFile);
-    }),
+    },
   }),
   defineCommand({
     name: 'cert server',
@@ -79,7 +78,7 @@ export const certCommands: readonly CommandSpec[] = [
     summary: 'create a server certificate for the given host names and IP addresses',
     examples: ['cert server db1.example 10.0.0.1'],
     options: signedFlags,
-    run: explained(async (context, names, options) => {
+    run: async (context, names, options) => {
       const fileName = (names[0] ?? '').replace('*', 'wildcard').replaceAll(/[^\p{L}\d.-]/gu, '_');
       const authority = await findAuthority(context, options);
       const files = await writeCertificate({ ...writeOptionsOf(options), authority, use: 'server', names, fileName });
@@ -87,7 +86,7 @@ export const certCommands: readonly CommandSpec[] = [
         wrote(files, authority),
       );
       noteRepository(context.output, files.keyFile);
-    }),
+    },
   }),
   defineCommand({
     name: 'cert client',
@@ -95,7 +94,7 @@ export const certCommands: readonly CommandSpec[] = [
     summary: 'create a client certificate, and print its entry for the policy',
     examples: ['cert client billing'],
     options: signedFlags,
-    run: explained(client),
+    run: client,
   }),
   defineCommand({
     name: 'cert cluster',
@@ -108,7 +107,7 @@ export const certCommands: readonly CommandSpec[] = [
       'already has a CA, it is reused.',
     examples: ['cert cluster db1.example db2.example db3.example localhost', 'cert cluster --renew'],
     options: clusterFlags,
-    run: explained(cluster),
+    run: cluster,
   }),
   {
     name: 'cert show',
@@ -116,7 +115,7 @@ export const certCommands: readonly CommandSpec[] = [
     argTypes: ['file'],
     summary: 'show the names, key usages and expiry of the certificates in a file',
     examples: ['cert show billing.pem'],
-    run: explained(show),
+    run: show,
   },
 ];
 
@@ -201,11 +200,4 @@ async function findAuthority(
 
 function wrote({ certFile, keyFile }: CertificateFiles, authority?: CertificateFiles): string {
   return `wrote ${certFile} and ${keyFile}${authority ? `\nsigned by ${authority.certFile}` : ''}`;
-}
-
-function explained<Call extends unknown[]>(run: (...call: Call) => Promise<void>): (...call: Call) => Promise<void> {
-  return (...call) =>
-    run(...call).catch((error: unknown) => {
-      throw error instanceof CertificateError ? new UsageError(error.message, error.hint) : error;
-    });
 }
