@@ -43,7 +43,7 @@ async function tell(size: number, narrator: Narrator, style: Style, signal: Abor
 /** Runs the demo on 3 to 9 servers, and returns the exit code. */
 export async function runDemo(size: number): Promise<number> {
   const style = createStyle(wantsColors({ isTTY: process.stdout.isTTY, environment: process.env }));
-  const narrator = new Narrator(style, (text) => process.stdout.write(text));
+  const narrator = new Narrator(style);
   const abort = new AbortController();
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
     process.once(signal, () => abort.abort(new DOMException('interrupted', 'AbortError')));

@@ -7,7 +7,6 @@ export type StatementOptions = Readonly<Record<string, { readonly takesValue: bo
 export interface Statement {
   /** The original text, for messages. */
   readonly text: string;
-  readonly keyword: string;
   readonly args: readonly string[];
   /**
    * Keyed by long name without the dashes. The value is `true` for an option that takes no value.
@@ -56,5 +55,5 @@ export function readStatement(
   }
   if (args.length < min || args.length > max)
     throw new UsageError(`too ${args.length < min ? 'few' : 'many'} arguments: ${text}`, usage);
-  return { text, keyword, args, options };
+  return { text, args, options };
 }
