@@ -1,4 +1,3 @@
-import { withResolvers } from '../base/signals/with-resolvers.js';
 import type { Client } from '../client/api/client.js';
 import { isZklError } from '../base/api/zkl-error.js';
 import type { Session } from '../client/api/session.js';
@@ -15,6 +14,7 @@ import { requireData } from '../engine/codec/data.js';
 import { checkArguments } from '../base/options/call-arguments.js';
 import { requirePath } from '../base/options/path.js';
 import { errorOfCall } from './internal/error-of-call.js';
+import { createReadiness } from './internal/readiness.js';
 
 /**
  * An ephemeral znode that is recreated with a new session whenever its session expires, so that it
@@ -31,7 +31,8 @@ export class PersistentEphemeral implements AsyncDisposable {
   /**
    * Resolves when the znode has been created for the first time. Rejects if this object is closed
    * first, or with the error that prevents the creation. Such an error also goes to the client's
-   * logger, and the object keeps retrying.
+   * logger, and the object keeps retrying. You need not await it: only a session timeout that the
+   * cluster refuses is an unhandled rejection.
    */
   readonly ready: Promise<void>;
   readonly #client: Pick<Client, 'session'>;
@@ -46,7 +47,7 @@ export class PersistentEphemeral implements AsyncDisposable {
   #own: OwnZnode | undefined;
   /** The last error that was reported, so that retries do not repeat it. */
   #reported: string | undefined;
-  readonly #made = withResolvers<void>();
+  readonly #made = createReadiness();
 
   /**
    * @param path - The path of the znode. Missing ancestors are created.
@@ -59,7 +60,6 @@ export class PersistentEphemeral implements AsyncDisposable {
     this.#data = data;
     this.#timeoutMs = timeoutMs;
     this.ready = this.#made.promise;
-    this.ready.catch(() => undefined);
     onAbort(this.#closing.signal, () =>
       this.#made.reject(new Error('The recipe was closed before its znode was created')),
     );
@@ -113,7 +113,7 @@ export class PersistentEphemeral implements AsyncDisposable {
   }
 
   #fail(err: unknown): void {
-    this.#made.reject(err);
+    this.#made.reject(err, this.#session);
     const kind = isZklError(err) ? err.code : String(err);
     if (kind === this.#reported) return;
     this.#reported = kind;

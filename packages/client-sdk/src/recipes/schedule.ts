@@ -19,6 +19,8 @@ export interface ScheduledJob extends AsyncDisposable {
   /**
    * Resolves when the cluster knows the job and this instance. Rejects if the job is closed first,
    * or with an error such as `NO_AUTH`, which is also logged. The instance keeps trying then.
+   * You need not await it: only a session timeout that the cluster refuses is an unhandled
+   * rejection.
    */
   readonly ready: Promise<void>;
   /** Stops this instance as a shutdown does, and resolves when its function has finished. */

@@ -2,7 +2,6 @@ import { LOCK_ENTRY_PREFIX } from '@zkl/wire';
 import { isZklError } from '../../base/api/zkl-error.js';
 import { joinSignals } from '../../base/signals/join-signals.js';
 import { onAbort } from '../../base/signals/on-abort.js';
-import { withResolvers } from '../../base/signals/with-resolvers.js';
 import type { Client } from '../../client/api/client.js';
 import type { Session } from '../../client/api/session.js';
 import { closedError } from '../../engine/work/drain.js';
@@ -10,6 +9,7 @@ import { enclosingTasks, outsideTasks, type Task } from '../../engine/work/tasks
 import { Contender, lostError } from '../lock-queue/contender.js';
 import { diagnosticsOf } from '../internal/internals-of.js';
 import { pause } from '../internal/lasting.js';
+import { createReadiness } from '../internal/readiness.js';
 import { SessionUse } from '../internal/shared-session.js';
 import { untilAborted } from '../internal/until-aborted.js';
 import { Attempt } from './attempt.js';
@@ -40,7 +40,7 @@ export class Runner {
   /** It aborts `#retiring`, and also stops an attempt. */
   readonly #stopping: AbortSignal;
   readonly #retiring = new AbortController();
-  readonly #ready = withResolvers<void>();
+  readonly #ready = createReadiness();
   readonly #finished: Promise<void>;
   readonly #registration: Registration;
   #settings: JobSettings;
@@ -63,7 +63,6 @@ export class Runner {
     this.#settings = settings;
     this.#stopping = stopping;
     this.#sessions = new SessionUse(client, settings);
-    this.ready.catch(() => undefined);
     this.#finished = outsideTasks(() => this.#run());
   }
 
@@ -224,7 +223,7 @@ export class Runner {
   #report(err: unknown): void {
     const { name, path } = this.#settings;
     const kind = isZklError(err) ? err.code : String(err);
-    this.#ready.reject(err);
+    this.#ready.reject(err, this.session);
     if (kind === this.#reported) return;
     this.#reported = kind;
     diagnosticsOf(this.#client).report(
