@@ -191,6 +191,18 @@ it('a participant that crashes and enters again counts once', async ({ admin, cl
   await Promise.all([first, restarted, (await participant(admin, 3)).enter()]);
 });
 
+it('a participant does not read the members at each arrival', async ({ admin }) => {
+  const session = await admin.session();
+  const get = vi.spyOn(session, 'get');
+  const entering = [new DoubleBarrier(session, '/round', 6).enter()];
+  while (entering.length < 6) {
+    await settle();
+    entering.push((await participant(admin, 6)).enter());
+  }
+  await Promise.all(entering);
+  expect(get).toHaveBeenCalledTimes(2);
+});
+
 it('a participant of 0.13 counts without a confirmation', async ({ admin }) => {
   const first = (await participant(admin, 3)).enter();
   await settle();

@@ -29,6 +29,16 @@ interface Round {
   memberZxid?: bigint;
 }
 
+/** What a participant has seen while it waits for the barrier to open. */
+interface Attendance {
+  /** The czxid of `open`, if that exists. */
+  readonly czxid: bigint | undefined;
+  /** The zxid of the latest change of the members. */
+  readonly seenZxid: bigint;
+  /** At least this many more participants must arrive. */
+  readonly missing: number;
+}
+
 /**
  * A double barrier: a fixed number of participants start together and finish together.
  *
@@ -127,12 +137,18 @@ export class DoubleBarrier {
 
   /** Waits for the `open` znode, and resolves with its czxid. */
   async #untilOpen(own: Contender, signal: AbortSignal): Promise<bigint> {
-    let { czxid, seenZxid } = await this.#tryOpen(own, signal);
+    let { czxid, seenZxid, missing } = await this.#tryOpen(own, signal);
     if (czxid !== undefined) return czxid;
     const isOpen = async (event: WatchEvent): Promise<boolean> => {
-      if (event.type === 'created' && event.path === this.path + OPEN) czxid = event.zxid;
-      else if (event.type === 'reset' || event.zxid > seenZxid)
-        ({ czxid, seenZxid } = await this.#tryOpen(own, signal));
+      if (event.type === 'created' && event.path === this.path + OPEN) {
+        czxid = event.zxid;
+        return true;
+      }
+      const isNew = event.zxid > seenZxid;
+      // If all participants read at each arrival, the reads would grow with the square of the size.
+      if (isNew && event.type === 'created') missing -= 1;
+      if (event.type === 'reset' || (isNew && missing <= 0))
+        ({ czxid, seenZxid, missing } = await this.#tryOpen(own, signal));
       return czxid !== undefined;
     };
     const types = ['created', 'deleted'] as const;
@@ -152,15 +168,14 @@ export class DoubleBarrier {
    * open the barrier too early. Once there are enough, each participant therefore confirms the
    * latest change of the members by setting its entry, and the last to do so creates `open`. A
    * process that crashed before its successor joined cannot have confirmed that change.
-   *
-   * @returns The czxid of `open` if that exists, and the zxid of the change that was handled.
    */
-  async #tryOpen(own: Contender, signal: AbortSignal): Promise<{ czxid: bigint | undefined; seenZxid: bigint }> {
+  async #tryOpen(own: Contender, signal: AbortSignal): Promise<Attendance> {
     const [session, call] = [this.#session, { ...PATIENTLY, signal }];
     const open = this.path + OPEN;
     const [{ stat }, there] = await Promise.all([session.get(this.#members, call), session.exists(open, call)]);
     const { pzxid: seenZxid, cversion } = stat;
-    if (there !== undefined || stat.numChildren < this.size) return { czxid: there?.czxid, seenZxid };
+    const missing = this.size - stat.numChildren;
+    if (there !== undefined || missing > 0) return { czxid: there?.czxid, seenZxid, missing };
     if (seenZxid !== own.czxid) {
       const confirming = session.transaction().when(this.#members, { cversion }).when(own.path, { czxid: own.czxid });
       await confirming.set(own.path, null).otherwise().commit(call).catch(failAs('enter'));
@@ -172,7 +187,7 @@ export class DoubleBarrier {
       // Participants of 0.13 have another prefix, and confirm nothing.
       if (prefix !== undefined && czxid <= seenZxid && (mzxid >= seenZxid || prefix !== PREFIX)) count += 1;
     }
-    if (count < this.size) return { czxid: undefined, seenZxid };
-    return { czxid: (await session.create(open, null, { ...call, ifAbsent: true })).stat.czxid, seenZxid };
+    if (count < this.size) return { czxid: undefined, seenZxid, missing };
+    return { czxid: (await session.create(open, null, { ...call, ifAbsent: true })).stat.czxid, seenZxid, missing };
   }
 }
