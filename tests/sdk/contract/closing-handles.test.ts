@@ -38,6 +38,19 @@ describe.each(['direct', 'fetch'] as const)('over %s, close', (transport) => {
     await Promise.all([term.release(), eventually('close', closing)]);
   });
 
+  it("ends a holder's loop over a watch of its session at the timeout", async () => {
+    const [client, observer] = [fixture.client({ drainTimeoutMs: 20 }), fixture.client()];
+    const session = await client.session();
+    {
+      await using _ = await new Lock(session, '/a').acquire();
+      const following = session.watch('/config')[Symbol.asyncIterator]().next();
+      await client.close();
+      expect(await eventually('the end of the loop', following)).toMatchObject({ done: true });
+      expect(await heldPaths(observer)).toHaveLength(1);
+    }
+    expect(await heldPaths(observer)).toEqual([]);
+  });
+
   it('does not wait for the locks of an acquisition that it ends', async () => {
     const [client, other] = [fixture.client(), await fixture.client().session()];
     await new Lock(other, '/b').acquire();

@@ -198,11 +198,15 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
 
   /**
    * A closing client waits for its running functions, so it first ends the watches that they wait
-   * for. Those of sessions continue, because locks depend on them.
+   * for. Those of sessions continue, because locks depend on them. A loop over a session's watch
+   * outside of functions may keep a handle from being released, so it ends with the timeout.
    */
   #followDrain(): void {
-    if (this.#ended || this.#isOfJob || this.#caller.hasSession || this.#tasks === undefined) return;
-    this.#leaveDrain = onAbort(this.#drain.workSignal(), () => this.#end(aboutPath(closedError(), this.#path), true));
+    if (this.#ended || this.#isOfJob) return;
+    const end = (): void => this.#end(aboutPath(closedError(), this.#path), true);
+    if (this.#tasks === undefined) {
+      if (this.#caller.hasSession && !this.isInternal) this.#leaveDrain = this.#drain.onOverdue(end);
+    } else if (!this.#caller.hasSession) this.#leaveDrain = onAbort(this.#drain.workSignal(), end);
   }
 
   // Callbacks of the iterator or listener that consumes the events.

@@ -3,6 +3,7 @@ import type { ClientLogFields } from '../../base/api/client-options.js';
 import { makeError, waitTimeout, type ZklError } from '../../base/api/zkl-error.js';
 import { backgroundTimeout, ProcessHold } from '../../base/process-hold.js';
 import { dispose } from '../../base/signals/join-signals.js';
+import { onAbort } from '../../base/signals/on-abort.js';
 import { withResolvers } from '../../base/signals/with-resolvers.js';
 import { beginTask, enclosingTasks, HAS_ASYNC_CONTEXT, interrupt, inTask, type Task } from './tasks.js';
 
@@ -68,6 +69,12 @@ export class Drain {
   /** Aborted with `CLIENT_CLOSED` when `close` is called. */
   get closing(): AbortSignal {
     return this.#closing.signal;
+  }
+
+  /** Calls `callback` when `close` stops waiting, unless it has. The result unsubscribes. */
+  onOverdue(callback: () => void): (() => void) | undefined {
+    const { signal } = this.#overdue;
+    return signal.aborted ? undefined : onAbort(signal, () => this.isOverdue && callback());
   }
 
   /** Whether no task is running. Handles may be held. */
