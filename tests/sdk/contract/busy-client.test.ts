@@ -194,13 +194,12 @@ describe('queues', () => {
   );
 
   it(
-    'each bulk import that reaches the limit is logged once',
+    'an item follows earlier updates that take longer than a quarter of the session timeout',
     withClient(async (client, scene) => {
-      for (const path of ['/first', '/second']) {
-        burst(client, '/hits', 70).start();
-        await Promise.all(ITEMS.map((item) => enqueue(client, path, item)));
-      }
-      expect(scene.warnings).toEqual(['handover_timed_out', 'handover_timed_out']);
+      const updates = burst(client, '/hits', 70);
+      updates.start();
+      await enqueue(client, '/queue', '');
+      expect([updates.left, scene.warnings]).toEqual([0, []]);
     }),
   );
 

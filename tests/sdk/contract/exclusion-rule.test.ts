@@ -2,10 +2,10 @@
  * The rule of exclusions, for calls and network faults in a random order:
  *
  * 1. A write that was given up takes effect before the next write of its client or session, and
- *    before every later handover of the client, or never. Only an item or a barrier without a
- *    session is excused by `handover_timed_out`.
+ *    before every later handover of the client, or never.
  * 2. A call's `timeoutMs` includes its wait for an exclusion.
- * 3. `close()` loses no handover that waits for an exclusion, unless the responses stall.
+ * 3. `close()` loses no handover that waits for an exclusion, unless the responses stall for
+ *    longer than it waits.
  */
 import { acquireLease, Barrier, enqueue, Lock, releaseLease, ZklError } from '@zkl/client-sdk';
 import type { Client, HeldLease, Session } from '@zkl/client-sdk';
@@ -20,6 +20,8 @@ import { FaultyLinks } from './faulty-links.js';
 import { inVirtualTime, ROUND_TRIP_MS, type Scene } from './virtual-time.js';
 
 const STALL_MS_MAX = 6_000;
+/** Shorter than the second for which `close()` waits for the replies to handovers. */
+const SHORT_STALL_MS = 700;
 /** Longer than any scene, so that nothing is freed by an expiry. */
 const LIFETIME_MS = 120_000;
 /** Timeouts are coarse, and a handover begins with a read on each other stream that has written. */
@@ -31,13 +33,10 @@ interface Call {
   readonly via: Client | Session;
   /** The writes that must not take effect after it. */
   readonly follows: readonly Call[];
-  /** How many warnings there were at the call. Undefined if none excuses it. */
-  readonly warnings: number | undefined;
   outcome: unknown;
 }
 
 interface Handover extends Pick<Call, 'effect' | 'via'> {
-  readonly hasLimit?: boolean;
   make(): Promise<unknown>;
 }
 
@@ -79,11 +78,11 @@ class Program {
       async (name, session) => {
         const via = random.pick([client, session]);
         await enqueue(other, name, '');
-        return { via, hasLimit: via === client, effect: `created ${name}/`, make: () => enqueue(via, name, '') };
+        return { via, effect: `created ${name}/`, make: () => enqueue(via, name, '') };
       },
       async (name) => {
         await new Barrier(other, name).raise();
-        return { via: client, hasLimit: true, effect: `deleted ${name}`, make: () => new Barrier(client, name).lift() };
+        return { via: client, effect: `deleted ${name}`, make: () => new Barrier(client, name).lift() };
       },
       async (name, session) => {
         const held = await new Lock(session, name).acquire();
@@ -111,7 +110,7 @@ class Program {
     const via = this.#isOpen(session) && this.#random.chance(0.5) ? session : this.client;
     const path = `/write-${this.writes.length}-`;
     const follows = this.writes.filter((write) => write.via === via);
-    const call = { effect: `created ${path}`, via, follows, warnings: undefined, outcome: 'pending' };
+    const call = { effect: `created ${path}`, via, follows, outcome: 'pending' };
     this.writes.push(call);
     this.#track(call, this.#within(path, options.timeoutMs ?? this.#timeoutMs, via.create(path, '', options)));
   }
@@ -128,8 +127,7 @@ class Program {
   handOver(): void {
     const next = this.#prepared.pop();
     if (next === undefined || !this.#isOpen(next.via)) return;
-    const warnings = next.hasLimit === true ? this.#scene.warnings.length : undefined;
-    const call = { ...next, follows: [...this.writes], warnings, outcome: 'pending' };
+    const call = { ...next, follows: [...this.writes], outcome: 'pending' };
     this.handovers.push(call);
     this.#track(call, next.make());
   }
@@ -149,7 +147,6 @@ class Program {
         effect: `deleted /session-${via.id}`,
         via,
         follows,
-        warnings: undefined,
         outcome: 'resolved',
       });
     abandonHandles(this.client);
@@ -213,11 +210,11 @@ async function run(program: Program, scene: Scene, random: Random): Promise<Call
   for (let count = 0; count < 2; count++) await program.giveUpWrite().then(() => program.settle());
   const earlier = program.handovers.length;
   // Without streams, no request is sent before the response to the previous one.
-  const stalls = program.hasStreams && random.chance(0.5);
-  if (stalls) for (const link of links.open) link.responses.stall(STALL_MS_MAX);
+  const lastStallMs = program.hasStreams ? random.pick([0, SHORT_STALL_MS, STALL_MS_MAX]) : 0;
+  if (lastStallMs > 0) for (const link of links.open) link.responses.stall(lastStallMs);
   program.handOver();
   await scene.sleep(0.1);
-  const last = stalls ? [] : program.handovers.slice(earlier);
+  const last = lastStallMs === STALL_MS_MAX ? [] : program.handovers.slice(earlier);
   await program.close();
   return last.filter(({ outcome }) => !(outcome instanceof ZklError) || outcome.code !== 'TIMEOUT');
 }
@@ -230,21 +227,19 @@ it.each(seedRange(sample(2, 50, 1_000)))('seed %i keeps the rule of exclusions',
     await program.prepare(other);
     // The client has a connection for data, but has not written yet.
     await program.settle();
-    const events: { readonly text: string; readonly warnings: number }[] = [];
+    const events: string[] = [];
     const watch = other.watch('/', { scope: 'subtree' });
     void watch.forEach((event) => {
-      if (event.type !== 'reset') events.push({ text: `${event.type} ${event.path}`, warnings: scene.warnings.length });
+      if (event.type !== 'reset') events.push(`${event.type} ${event.path}`);
     });
     await watch.ready();
 
     const mustArrive = await run(program, scene, random);
     await scene.sleep((2 * STALL_MS_MAX) / ROUND_TRIP_MS);
 
-    const placeOf = ({ effect }: Call): number => events.findIndex(({ text }) => text.startsWith(effect));
-    const isExcused = (call: Call): boolean =>
-      scene.warnings.slice(call.warnings ?? Infinity, events[placeOf(call)]!.warnings).includes('handover_timed_out');
+    const placeOf = ({ effect }: Call): number => events.findIndex((text) => text.startsWith(effect));
     const overtaken = [...program.writes, ...program.handovers]
-      .filter((call) => placeOf(call) >= 0 && !isExcused(call))
+      .filter((call) => placeOf(call) >= 0)
       .flatMap((call) =>
         call.follows
           .filter((write) => placeOf(write) > placeOf(call))

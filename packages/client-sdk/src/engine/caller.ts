@@ -177,7 +177,6 @@ export class Caller {
     exclusions.require({
       position: progress.admitted,
       includesReads: true,
-      untilMs: Infinity,
       onUnconfirmed: reportToAll,
     });
     const ended = withResolvers<void>();

@@ -6,7 +6,6 @@ import { startScripted, startScriptedSession, track, trackWatch } from '../testi
 import { ABSENT, advance, DELETED, WATCHING } from '../testing/scripted-stream.js';
 import { WriteOrigins } from './stream/write-origins.js';
 
-/** A quarter of the session timeout. */
 const LIMIT_MS = 2_500;
 
 async function start(options = {}) {
@@ -154,12 +153,23 @@ describe('a handover waits', () => {
     expect(cluster.streams.flatMap(({ received }) => received)).not.toContain('sessionClose');
   });
 
-  it('without a session until its limit, which is reported once for simultaneous waits of one kind', async () => {
+  it('without a session for as long as an update is pending', async () => {
+    const { client, activity, timeouts } = await start();
+    const finish = activity.compoundWrites.begin();
+    const wait = track(client[INTERNALS].caller!.handover.untilWritten('/q', { isItem: true }));
+    await advance(4 * LIMIT_MS);
+    expect(wait.status).toBe('pending');
+    finish();
+    await advance();
+    expect([wait.status, timeouts()]).toEqual(['resolved', 0]);
+  });
+
+  it('until a given limit, which is reported once for simultaneous waits of one kind', async () => {
     const { client, activity, timeouts } = await start();
     const { handover } = client[INTERNALS].caller!;
     activity.compoundWrites.begin();
     trackWatch(client, '/a');
-    const waits = ['/a', '/b'].map((path) => track(handover.untilWritten(path)));
+    const waits = ['/a', '/b'].map((path) => track(handover.untilWritten(path, { withinMs: LIMIT_MS })));
     await advance(LIMIT_MS - 1);
     expect(waits[0]!.status).toBe('pending');
     await advance(1);
@@ -231,7 +241,7 @@ it.each([{ path: '/lock' }, {}])('a wait that reaches its limit is logged with t
   const warn = vi.fn();
   const { handover, clusterAccess } = startScripted({ logger: { info: warn, warn } }).client[INTERNALS].caller!;
   clusterAccess.activity.compoundWrites.begin();
-  track(handover.untilWritten(fields.path));
+  track(handover.untilWritten(fields.path, { withinMs: LIMIT_MS }));
   await advance(LIMIT_MS);
   expect(warn.mock.calls[0]?.[0]).toStrictEqual({ event: 'handover_timed_out', ...fields });
 });

@@ -2,8 +2,8 @@
  * A client's data and its sessions use separate streams and connections, so a release can overtake
  * a write, and a grant can overtake an event. Every recipe therefore follows one rule: whatever
  * hands work on waits for the writes that its client made before, and whoever receives it waits
- * until its watches show them. The first wait lasts as long as what is handed over, because a write
- * that lands after a release is that of a second holder. The second has a limit.
+ * until its watches show them. The first wait lasts as long as the writes do, because a write that
+ * lands after a release is that of a second holder. The second has a limit.
  *
  * A write that was given up has no reply to wait for, so its exclusion precedes the handover.
  */
@@ -20,7 +20,6 @@ import type { FunctionRun } from './work/tasks.js';
 /** The part of the class `Caller` that is used here. Importing it would make a cycle. */
 interface Caller {
   readonly clusterAccess: ClusterAccess;
-  readonly hasSession: boolean;
   readonly pipeline: {
     readonly progress: PipelineProgress;
     readonly watchProgress: WatchProgress | undefined;
@@ -34,8 +33,8 @@ export interface HandoverOptions {
   /** Ends the wait early, without an error. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * The limit of the wait. By default, a release and a session's handover wait for writes without
-   * one. Other waits end after a quarter of the session timeout.
+   * The limit of the wait. By default, a wait for writes has none, and one for watches ends after a
+   * quarter of the session timeout.
    */
   readonly withinMs?: number | undefined;
   /** Called at that limit. It must keep the handover from being sent. */
@@ -115,7 +114,7 @@ export class Handover {
       // The writes that it waits for can be given up meanwhile.
       parts.push(Promise.all(parts).then(exclude));
     }
-    const withinMs = options.withinMs ?? this.#writeLimitMs(options);
+    const withinMs = options.withinMs ?? Infinity;
     const wait = this.#limit(parts, path, { ...options, withinMs }, options.cancel ? CANCELLED : UNCONFIRMED);
     // The wait of an item or a function can end before the previous one.
     const last = (this.#lastWait = (isItem || origin ? this.#lastWait?.then(() => wait) : undefined) ?? wait);
@@ -136,16 +135,11 @@ export class Handover {
   /**
    * Makes the next writes of the caller follow the exclusions of the writes that other streams have
    * given up. They wait in their stream, so they keep their place among the caller's calls.
-   *
-   * @param waitedMs - How much of the limit the handover has already used.
    */
-  followAbandonedWrites(path: string | undefined, options: HandoverOptions = {}, waitedMs = 0): void {
+  followAbandonedWrites(path: string | undefined): void {
     const { exclusions, progress } = this.#caller.pipeline;
-    if (!exclusions.areNeeded) return;
-    const leftMs = this.#writeLimitMs(options) - waitedMs;
-    // A wait that has used up the limit was reported.
-    const onUnconfirmed = leftMs > 0 ? this.#reporter(path, UNCONFIRMED) : () => undefined;
-    exclusions.require({ position: progress.admitted, untilMs: performance.now() + leftMs, onUnconfirmed });
+    if (exclusions.areNeeded)
+      exclusions.require({ position: progress.admitted, onUnconfirmed: this.#reporter(path, UNCONFIRMED) });
   }
 
   /**
@@ -156,14 +150,12 @@ export class Handover {
     const { compoundWrites, writing } = this.#caller.clusterAccess.activity;
     const wait = this.untilWritten(path, options);
     if (wait === undefined) {
-      if (!options.bypassesStream) this.followAbandonedWrites(path, options);
+      if (!options.bypassesStream) this.followAbandonedWrites(path);
       return undefined;
     }
-    const startMs = performance.now();
     let written: Promise<T> | undefined;
     const send = (): Promise<T> => {
-      if (this.#unsent.delete(send) && !options.bypassesStream)
-        this.followAbandonedWrites(path, options, performance.now() - startMs);
+      if (this.#unsent.delete(send) && !options.bypassesStream) this.followAbandonedWrites(path);
       return (written ??= write());
     };
     // `untilWritten` has just removed the other streams whose writes are all confirmed.
@@ -204,11 +196,6 @@ export class Handover {
   end(): void {
     this.#hasEnded = true;
     for (const end of this.#ends) end();
-  }
-
-  /** A session or a lease ends by itself, and nothing else would end the other waits. */
-  #writeLimitMs({ isRelease }: HandoverOptions): number {
-    return isRelease === true || this.#caller.hasSession ? Infinity : this.#limitMs;
   }
 
   #writesOfOtherStreams({ bypassesStream }: HandoverOptions): (Promise<void> | undefined)[] {

@@ -16,7 +16,7 @@ import type { Wire } from './network.js';
 const LATER_WRITE_ROUNDS = 3;
 /** Above the slots of all other clients, whose values and connections must differ from these. */
 const FIRST_SLOT = 60;
-/** Below the shortest limit of a handover's wait, which is a quarter of {@link TIMEOUT_MS}. */
+/** Well below {@link TIMEOUT_MS}, so that no session expires and no handover times out. */
 const STALL_MS_MAX = 3_000;
 /** An idle client takes a new id after this time. */
 const NEW_ID_AFTER_MS = 300_000;

@@ -21,8 +21,8 @@ export interface ClientLogFields {
    * - `invalid_data`: a service instance or an assignment of partitions is invalid, and is ignored.
    * - `recipe_failed`: a znode cannot be announced or released, a job cannot be scheduled, a mirror
    *   or a view has stopped, or the watch for `onLeader` failed.
-   * - `handover_timed_out`: a close or a handover stopped waiting for the client's writes, or a new
-   *   holder for its watches.
+   * - `handover_timed_out`: a close or an expired redlock stopped waiting for the client's writes,
+   *   or a new holder for its watches; or the cluster refused to exclude a write that was given up.
    * - `still_running`: a function has not returned one session timeout after its signal was
    *   aborted, or `drainTimeoutMs` after `close()`; or by then a handle is not released, or a job
    *   has returned but its success is not recorded.

@@ -256,7 +256,6 @@ describe('a handover in a session, after its client has given up a write', () =>
 
   it.each([
     ['again after a refusal', refused('MEMORY_FULL'), EXCLUSION],
-    ['again after a temporary error', failed('TOO_MANY_CLIENTS'), EXCLUSION],
     ['no more if the id belongs to another caller', failed('CLIENT_FORGOTTEN'), 'delete /lock'],
   ])('tries the exclusion %s', async (_, failure, next) => {
     const { stream, reply, release } = await startSession();
@@ -279,22 +278,27 @@ describe('a handover in a session, after its client has given up a write', () =>
     expect(cluster.stream.received).toEqual(['read /read', 'read /local']);
   });
 
-  it('still follows it after an outage', async () => {
+  it.each([
+    ['an outage', refused('NO_QUORUM')],
+    ["a caller's limit on client ids", refused('TOO_MANY_CLIENTS')],
+    ['a full table of client ids', failed('TOO_MANY_CLIENTS')],
+    ['a full table of results', failed('TOO_MANY_REQUESTS')],
+  ])('still follows it after %s', async (_, failure) => {
     const { cluster, reply, release } = await startSession();
     release();
     await advance();
-    await reply(refused('NO_QUORUM'));
+    await reply(failure);
     await advance(BACKOFF_MS);
     expect(cluster.stream.received).toEqual([EXCLUSION]);
     await cluster.reply(EXCLUDED);
     expect(cluster.stream.received).toEqual([EXCLUSION, 'delete /lock']);
   });
 
-  it.each(['TOO_MANY_CLIENTS', 'MEMORY_FULL'] as const)('continues with a warning after %s', async (code) => {
+  it('continues with a warning if the cluster refuses the exclusion for good', async () => {
     const { stream, reply, release, events } = await startSession();
     release();
     await advance();
-    await reply(refused(code));
+    await reply(failed('CLIENT_FORGOTTEN'));
     expect([stream.received, events]).toEqual([[EXCLUSION, 'delete /lock'], ['handover_timed_out']]);
   });
 
@@ -369,7 +373,7 @@ describe('a handover in a session, after its client has given up a write', () =>
     expect(events).not.toContain('handover_timed_out');
   });
 
-  it('does not inherit the expired limit of one that was given up', async () => {
+  it('follows the exclusion after an earlier one was given up', async () => {
     const { cluster, session, release } = await startSession();
     const item = trackAbortable((options) => handOver(session, '/queue', () => session.delete('/item', options)));
     await advance();
@@ -504,13 +508,13 @@ describe('handovers in many sessions that have each given up a write', () => {
     ]);
   });
 
-  it('follow the exclusions if a full stream has delayed one beyond its limit', async () => {
+  it('follow the exclusions if a full stream has delayed an earlier one', async () => {
     const { sessions, streams } = await abandonAll();
     const [session, stream] = [sessions[0]!, streams[0]!];
     stream.isFull = true;
     track(session.exists('/fills'));
     await advance();
-    release(session, { withinMs: 100 });
+    release(session);
     await advance(200);
     release(session);
     stream.drain();
@@ -540,12 +544,11 @@ describe('a closing client', () => {
     return { cluster, events, item, closing };
   }
 
-  it('sends a handover without a session at a quarter of its timeout, with a warning', async () => {
-    const { cluster, events } = await startWaiting({ ...INTERNAL_CALL, timeoutMs: 1_600 });
-    await advance(300);
-    expect(cluster.stream.received).toEqual([EXCLUSION]);
-    await advance(150);
-    expect([cluster.stream.received, events]).toEqual([[EXCLUSION, 'delete /item'], ['handover_timed_out']]);
+  it('lets a handover without a session time out rather than overtake the write', async () => {
+    const { cluster, item } = await startWaiting({ ...INTERNAL_CALL, timeoutMs: 800 });
+    await advance(900);
+    expect(cluster.streams.flatMap(({ received }) => received)).not.toContain('delete /item');
+    expect(item.status).toBe('TIMEOUT rejected');
   });
 
   it('waits for a handover that follows an exclusion', async () => {
@@ -673,7 +676,7 @@ describe('the release of a lease, after its client has given up a write', () => 
     const reported: string[] = [];
     for (const name of ['first', 'second'])
       track(client[INTERNALS].caller!.excludeAbandonedWrites(signal, 1_000, () => void reported.push(name)));
-    await cluster.reply(refused('TOO_MANY_CLIENTS'));
+    await cluster.reply(failed('CLIENT_FORGOTTEN'));
     expect(reported).toEqual(['first', 'second']);
   });
 

@@ -16,10 +16,6 @@ import type { WriteIdentity } from './write-identity.js';
 
 type FailureReply = ErrorResult | RefusedReply;
 
-/** These concern only the excluded client id, so they must not delay the writes of another. */
-const CODES_OF_ID: ReadonlySet<string> = new Set(['TOO_MANY_CLIENTS', 'TOO_MANY_REQUESTS']);
-/** A write waits for at most this fraction of its timeout, so that it can still succeed. */
-const WAIT_SHARE_MAX = 1 / 4;
 /**
  * While a session has this many exclusions in flight, the others wait for their turn. After an
  * outage, each of a thousand sessions would otherwise exclude the writes of all the others.
@@ -33,15 +29,12 @@ export interface ExclusionWait {
   /** The writes after this `Operation.position` wait. */
   readonly position: number;
   readonly includesReads?: boolean;
-  /** On the clock of `performance.now()`. With `Infinity`, no call's timeout ends it. */
-  readonly untilMs: number;
-  /** Called if they are sent although an exclusion is not confirmed. */
+  /** Called if they are sent because the cluster has refused an exclusion for good. */
   readonly onUnconfirmed: () => void;
 }
 
 interface Requirement {
-  /** Undefined once the wait is over. The exclusion is still sent in front of the next write. */
-  wait: ExclusionWait | undefined;
+  readonly wait: ExclusionWait;
   /** It was sent on the current stream. */
   isSent: boolean;
 }
@@ -67,7 +60,6 @@ export class Exclusions {
   #turnTimer: ReturnType<typeof setTimeout> | undefined;
   /** The exclusions of other pipelines' writes that are in flight. */
   readonly #sent = new Set<Exclusion>();
-  #timer: ReturnType<typeof setTimeout> | undefined;
   #isExiting = false;
   #isOwnSent = false;
   /** Why the cluster may not know the client id yet, if another attempt can change that. */
@@ -76,7 +68,7 @@ export class Exclusions {
   /**
    * @param takesTurns - True for sessions. Other pipelines are few, and must not depend on the
    *   connection of the sessions.
-   * @param flush - Called when a wait reaches its limit, or another pipeline's turn ends.
+   * @param flush - Called when another pipeline's turn ends, and at an exit.
    */
   constructor(abandoned: AbandonedWrites, identity: WriteIdentity, takesTurns: boolean, flush: () => void) {
     this.#takesTurns = takesTurns;
@@ -92,7 +84,8 @@ export class Exclusions {
 
   /** Makes the next writes follow the abandoned writes of all other pipelines. */
   require(wait: ExclusionWait): void {
-    this.#deferred = this.#deferred === undefined ? wait : merged(this.#deferred, wait);
+    // An earlier wait also holds the writes behind this one.
+    this.#deferred ??= wait;
   }
 
   /** From now on nothing waits for a reply or is reported, because the process is exiting. */
@@ -117,8 +110,7 @@ export class Exclusions {
           return this.#putFirst(exclusion, queue);
         }
       }
-      const before = [...this.#required.values()].filter(({ wait }) => precedes(wait, next));
-      if (this.#holds(next, before)) return undefined;
+      if (!this.#isExiting && [...this.#required.values()].some(({ wait }) => precedes(wait, next))) return undefined;
     }
     const own = this.#isOwnSent || !next.isWrite ? undefined : this.#identity.exclusion;
     if (own === undefined) return next;
@@ -136,13 +128,14 @@ export class Exclusions {
     } else if (requirement === undefined) {
       // The write behind it gets its own reply, which gives its caller the exact outcome.
       this.#obstacle = isRetryable ? retryableRefusal(reply) : undefined;
-    } else if (isRetryable && !CODES_OF_ID.has(reply.code)) {
-      return requirement.wait !== undefined;
+    } else if (isRetryable) {
+      // Even a full table of client ids may have space again when the abandoned write arrives.
+      return true;
     } else {
       this.#required.delete(exclusion);
       // The id belongs to another caller, so no later handover can exclude its writes either.
       if (reply.code === 'CLIENT_FORGOTTEN') this.#abandoned.forget(exclusion.clientId);
-      requirement.wait?.onUnconfirmed();
+      requirement.wait.onUnconfirmed();
     }
     return false;
   }
@@ -161,7 +154,6 @@ export class Exclusions {
   }
 
   onDown(): void {
-    clearTimeout(this.#timer);
     this.#isOwnSent = false;
     this.#obstacle = undefined;
     this.#sent.clear();
@@ -171,19 +163,15 @@ export class Exclusions {
     const latest = new Map([...this.#required].map((entry) => [entry[0].clientId, entry]));
     this.#required.clear();
     for (const [exclusion, { wait }] of latest.values()) {
-      this.#required.set(exclusion, { wait: wait && { ...wait, position: 0 }, isSent: false });
+      this.#required.set(exclusion, { wait: { ...wait, position: 0 }, isSent: false });
     }
   }
 
   #requireNow(wait: ExclusionWait): void {
-    const awaited = new Map(
-      [...this.#required].flatMap(([key, each]) => (each.wait ? [[keyOf(key), each] as const] : [])),
-    );
+    const awaited = new Set([...this.#required.keys()].map(keyOf));
     for (const exclusion of this.#abandoned.forHandover()) {
-      if (exclusion.clientId === this.#identity.clientId) continue;
-      const earlier = awaited.get(keyOf(exclusion));
-      if (earlier?.wait === undefined) this.#required.set(exclusion, { wait, isSent: false });
-      else earlier.wait = merged(earlier.wait, wait);
+      if (exclusion.clientId !== this.#identity.clientId && !awaited.has(keyOf(exclusion)))
+        this.#required.set(exclusion, { wait, isSent: false });
     }
   }
 
@@ -194,7 +182,7 @@ export class Exclusions {
     const { waitingForTurn } = this.#abandoned;
     if (waitingForTurn === undefined || !this.#takesTurns || this.#turnTimer !== undefined) {
       this.#requireNow(wait);
-    } else if (this.#holds(next, [{ wait, isSent: false }])) {
+    } else if (!this.#isExiting) {
       waitingForTurn.add(this.#flush);
       return true;
     }
@@ -229,31 +217,6 @@ export class Exclusions {
     for (const flush of waiting) flush();
   }
 
-  /** Whether `next` must still wait. Ends the waits that have reached their limit. */
-  #holds(next: Operation, before: readonly Requirement[]): boolean {
-    if (this.#isExiting) return false;
-    if (before.some(({ wait }) => wait?.untilMs === Infinity)) return true;
-    const nowMs = performance.now();
-    const calledAtMs = next.deadlineAtMs - next.timeoutMs;
-    let leftMs = Infinity;
-    for (const requirement of before) {
-      const { wait } = requirement;
-      if (wait === undefined) continue;
-      const untilMs = Math.min(wait.untilMs, calledAtMs + next.timeoutMs * WAIT_SHARE_MAX);
-      if (untilMs > nowMs) leftMs = Math.min(leftMs, untilMs - nowMs);
-      else {
-        requirement.wait = undefined;
-        // If the call is later, the handover itself was given up. The report is deferred, because
-        // the application's logger must not run while a message is being encoded.
-        if (calledAtMs < wait.untilMs) queueMicrotask(wait.onUnconfirmed);
-      }
-    }
-    if (leftMs === Infinity) return false;
-    clearTimeout(this.#timer);
-    this.#timer = backgroundTimeout(this.#flush, Math.ceil(leftMs));
-    return true;
-  }
-
   #putFirst(exclusion: Exclusion, queue: OperationQueue): Operation {
     const operation = controlOperation(exclusion, (reply) => this.#onExcluded(exclusion, reply));
     queue.addFirst(() => queue.add(operation));
@@ -271,20 +234,8 @@ function keyOf({ clientId, requestId }: Exclusion): string {
   return `${clientId} ${requestId}`;
 }
 
-/**
- * One wait for two handovers: it begins at the earlier one, and has the nearer limit if both have
- * one. An earlier limit that has passed is ignored, because its handover may have been given up.
- */
-function merged(earlier: ExclusionWait, later: ExclusionWait): ExclusionWait {
-  if (earlier.untilMs === Infinity) return earlier;
-  if (later.untilMs === Infinity) return { ...later, position: earlier.position };
-  const keepsLimit = earlier.untilMs <= later.untilMs && earlier.untilMs > performance.now();
-  return keepsLimit ? earlier : { ...later, position: earlier.position };
-}
-
-/** Whether an exclusion with this wait, or with one that is over, is sent before `next`. */
-function precedes(wait: ExclusionWait | undefined, next: Operation): boolean {
-  if (wait === undefined) return next.isWrite;
+/** Whether an exclusion with this wait is sent before `next`. */
+function precedes(wait: ExclusionWait, next: Operation): boolean {
   return (next.isWrite || wait.includesReads === true) && wait.position < next.position;
 }
 

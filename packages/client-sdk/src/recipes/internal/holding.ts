@@ -43,8 +43,8 @@ export interface Holding extends AsyncDisposable {
    * effect. If the cluster refuses the release, the promise rejects, and the client keeps retrying
    * in the background for as long as the session lasts.
    *
-   * It first waits for the client's earlier writes, for as long as the session lasts.
-   * So does every other handover of work, with these conditions:
+   * It first waits for the client's earlier writes, for as long as the session lasts. Every other
+   * handover of work waits for them too, with these conditions:
    *
    * - For a write that was given up, it waits until the cluster would refuse a late copy.
    * - A recipe's write, such as `claim` or `enqueue`, counts until it has settled. To keep the
