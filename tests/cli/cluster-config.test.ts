@@ -69,7 +69,7 @@ test('a cluster starts after a failed start that has left data on only one serve
 
 test('the file of a successful start is used and named until it is dropped, even if it is missing', async () => {
   await using folder = await temporaryFolder();
-  const config = await configWith(folder.path, '{}');
+  const config = await configWith(folder.path, 'logLevel: info');
   const start = async (...words: string[]): Promise<[Run['code'], boolean]> => {
     const { code, stderr } = await cluster(folder.path, 'start', '--size', '1', ...words);
     await cluster(folder.path, 'stop', '--force');

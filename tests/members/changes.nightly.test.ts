@@ -35,7 +35,7 @@ describe('a cluster whose members change', () => {
     const list = await changing.rpc(await cluster.untilLeader()).listMembers({});
     expect(list.failuresTolerated).toBe(2);
     expect(list.members.map(({ health }) => health?.counts)).toEqual([true, true, true, true, true]);
-    expect(list.members.map(({ mayBootstrap }) => mayBootstrap)).toEqual([true, false, false, false, false]);
+    expect(list.members.map(({ mayBootstrap }) => mayBootstrap)).toEqual([false, false, false, false, false]);
 
     // The leader is removed too, through a server that is itself removed.
     await changing.rpc(2).removeMembers({ serverIds: [1, 2] });

@@ -27,6 +27,7 @@ const WITHOUT_ROW: readonly (readonly [owner: string, names: string])[] = [
   ['client', 'node transaction states onState onHistory'],
   ['transaction', 'when otherwise check checkAbsent create set delete deleteRecursive advanceSequence get exists'],
   ['TokenGuard', 'admit'],
+  ['backup', 'makePrivateDirectory'],
   ['backup', 'renameFile readBackupHead isFollowFolder loadBackup replayChanges parseUntil isAfter verifyBackup'],
   ['inspect', 'findPathProblem findDeadlocks escapeControls compareDigests'],
   ['inspect', 'missingClientsNotes clockNotes servingNotes securityNotes'],

@@ -373,3 +373,7 @@ it('checks a member list conflict only until it is stopped', async () => {
   identity.onPeerInfo(2, stranger, false);
   expect(vi.getTimerCount()).toBe(0);
 });
+
+it('a server without initialClusterState existing reports that it may bootstrap', () => {
+  expect(identityOf().identity.localInfo(1, false).mayBootstrap).toBe(true);
+});
