@@ -1,9 +1,9 @@
 /** How a shutdown meets handles, beyond the rules that `returnsHandle` checks for each recipe. */
-import { leaderTerms, Lock, MultiLock, type Holding } from '@zkl/client-sdk';
+import { leaderTerms, Lock, MultiLock, withLock, type Holding } from '@zkl/client-sdk';
 import { afterAll, afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { Cluster } from '../../support/cluster.js';
 import { eventually, NEVER_MS, until } from '../../support/until.js';
-import { Fixture } from './fixture.js';
+import { Fixture, withResolvers } from './fixture.js';
 import { heldPaths, outcomeOf } from './rules.js';
 
 const cluster = await Cluster.start(1);
@@ -27,6 +27,20 @@ describe.each(['direct', 'fetch'] as const)('over %s, close', (transport) => {
     }
     await eventually('close', closing);
     expect(await heldPaths(next)).toEqual([]);
+  });
+
+  it("does not replace the error of a lock's function by LOCK_LOST", async () => {
+    const [client, own] = [fixture.client({ drainTimeoutMs: 1 }), new Error('insufficient funds')];
+    const [started, closed] = [withResolvers<void>(), withResolvers<void>()];
+    const locking = withLock(client, '/a', async () => {
+      started.resolve();
+      await closed.promise;
+      throw own;
+    });
+    await started.promise;
+    await client.close();
+    closed.resolve();
+    await expect(locking).rejects.toBe(own);
   });
 
   it('waits for a term from next()', async () => {

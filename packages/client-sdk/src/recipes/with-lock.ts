@@ -125,9 +125,12 @@ export async function withLock<T>(
     const work = new Work(drainOf(use.session!), { name: `The function of withLock for ${path}`, path, blocks }, held);
     let value: T;
     try {
-      const outcome = await work.run(() => work.call(() => fn(work.argument({ token: held.token }))));
-      if (outcome.kind !== 'succeeded') throw errorOf(outcome, path, held, work);
-      value = outcome.value;
+      value = await work.run(async () => {
+        const outcome = await work.call(() => fn(work.argument({ token: held.token })));
+        // After the task, a closing client closes the session, which would look like a lost lock.
+        if (outcome.kind !== 'succeeded') throw errorOf(outcome, path, held, work);
+        return outcome.value;
+      });
     } catch (error) {
       return await releaseAndThrow(held, work, error);
     }
