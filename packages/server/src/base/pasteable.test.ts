@@ -61,5 +61,10 @@ describe.skipIf(process.platform === 'win32')('with installed programs', () => {
   it('calls a quoted path in PowerShell', () =>
     expect(pasteable('`zkl ls`', { PSModulePath: 'a' }, spaced)).toBe(`\`& '${spaced}' ls\``));
 
+  it('uses npx for a copy in its cache', () =>
+    expect(pasteable('`zkl ls`', startedBy('zkl'), install('_npx/1/node_modules/.bin'))).toBe(
+      '`npx --no-install zkl ls`',
+    ));
+
   it('leaves a global copy alone', () => expect(pasteable('`zkl ls`', {}, global)).toBe('`zkl ls`'));
 });

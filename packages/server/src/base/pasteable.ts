@@ -16,7 +16,8 @@ const IN_PROJECT = /^(.*?\/node_modules\/).*\bzkl(?:-server)?(?:\.js)?$/;
  * @param script - The file with which this process was started.
  */
 export function pasteable(hint: string, environment = process.env, script = process.argv[1] ?? ''): string {
-  const modules = IN_PROJECT.exec(script.replaceAll('\\', '/'))?.[1];
+  // A copy in the cache of npx belongs to no project. In a clone, that is a link to its root.
+  const modules = script.includes('_npx') ? undefined : IN_PROJECT.exec(script.replaceAll('\\', '/'))?.[1];
   if (isScriptOfNpm(environment) && (modules === undefined || !isOutsideProject(`${modules}..`, environment)))
     return pasteableForScripts(hint, environment);
   return hint.replace(PROGRAM, (program) => {
