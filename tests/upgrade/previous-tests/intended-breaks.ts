@@ -8,6 +8,8 @@ export interface IntendedBreak {
   readonly test: string;
   /** A part of the failure's text. */
   readonly error: string;
+  /** The test notices the break only in some runs. Its line begins with a question mark. */
+  readonly mayPass?: boolean;
 }
 
 /** Throws if a line is malformed, or if it names no breaking change since the previous release. */
@@ -26,7 +28,7 @@ export function readIntendedBreaks(
       const where = `"Breaking changes" of CHANGELOG.md since ${PREVIOUS_RELEASE.name}`;
       throw new Error(`intended-breaks.txt: exactly one entry under ${where} must begin with: ${entry}`);
     }
-    return { test, error };
+    return test.startsWith('? ') ? { test: test.slice(2), error, mayPass: true } : { test, error };
   });
 }
 

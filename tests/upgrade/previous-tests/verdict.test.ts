@@ -25,6 +25,13 @@ it('accepts a break whose file a filter left out, but not one whose file never r
   expect(findProblems([PASSED], BREAKS, ['b.ts'])).toEqual([OBSOLETE]);
 });
 
+it('lets a break that depends on timing pass, but not fail otherwise', () => {
+  const breaks = [{ ...BREAKS[0]!, mayPass: true }];
+  const listed = { file: 'a.ts', test: 'a.ts > listed' };
+  expect(findProblems([{ ...listed, state: 'passed', failures: [] }], breaks, FILES)).toEqual([]);
+  expect(findProblems([{ ...listed, state: 'failed', failures: ['other'] }], breaks, FILES)).toHaveLength(1);
+});
+
 it('refuses a run without tests', () => {
   expect(findProblems([], [], FILES)).toEqual([expect.stringContaining('No test ran')]);
 });

@@ -54,7 +54,7 @@ export function findProblems(
       .map(({ test, text }) => `Fails, and is not listed: ${test} | ${text.split('\n')[0]}`),
     ...outcomes.filter(({ state }) => state === 'pending').map(({ test }) => `Did not finish: ${test}`),
     ...breaks
-      .filter((one) => !wasLeftOut(one) && !failures.some((failure) => explains(one, failure)))
+      .filter((one) => one.mayPass !== true && !wasLeftOut(one) && !failures.some((failure) => explains(one, failure)))
       .map(({ test, error }) => `Is listed, and does not fail: ${test} | ${error}`),
   ];
 }
