@@ -2,7 +2,14 @@
 export { COMMAND_KINDS, KINDS_BY_NUMBER, levelToApply, type KindName } from './command-kinds.js';
 export { callGuarded } from './call-guarded.js';
 export { LOGGERS_HINT, toLogWriter, type LogWriter } from './log-writer.js';
-export { formatEntryName, lockEntryOf, nextEntryNumber, parseEntryName, type EntryName } from './lock-entries.js';
+export {
+  formatEntryName,
+  lockEntryOf,
+  nextEntryNumber,
+  parseEntryName,
+  SEMAPHORE_ENTRY_DATA,
+  type EntryName,
+} from './lock-entries.js';
 export { PING_RECEIVING } from './call-frames.js';
 export { createsContainer, hasImplicitMarker, IMPLICIT_MARKER, isImplicitMarker } from './implicit-containers.js';
 export {

@@ -40,3 +40,9 @@ export function lockEntryOf(name: string, isEphemeral: boolean): EntryName | und
 export function nextEntryNumber(parent: { readonly cversion: number; readonly numChildren: number }): number {
   return Math.floor(((parent.cversion >>> 0) + parent.numChildren) / 2);
 }
+
+/**
+ * The data of an entry in a semaphore's queue. While no permit is held, nothing else may tell such
+ * an entry from that of a lock.
+ */
+export const SEMAPHORE_ENTRY_DATA = 'semaphore';
