@@ -185,7 +185,7 @@ describe('the number of writes that a recipe needs', () => {
     ['a lock', 2n, (path) => new Lock(a, path).acquire()],
     ['a read lock', 2n, (path) => new ReadWriteLock(a, path).acquireRead()],
     ['a leadership', 2n, (path) => new LeaderElection(a, path).lead()],
-    ['a permit', 4n, (path) => new Semaphore(a, path, 2).acquire()],
+    ['a permit', 3n, (path) => new Semaphore(a, path, 2).acquire()],
   ])('acquiring and releasing %s takes %i writes, even if its parent znodes are new', async (what, count, acquire) => {
     const path = `/writes/of/${what.replaceAll(' ', '-')}`;
     for (const _ of ['first', 'again']) {

@@ -115,11 +115,7 @@ it('does not report waits for other processes, or for the items of a queue', asy
     withLock(fixture.client({ timeoutMs: TIMEOUT_MS }), '/a', nothing, waiting()).catch(nothing);
     semaphore.acquire(waiting()).catch(nothing);
     new Queue(session, '/c').take(waiting()).catch(nothing);
-    await Promise.all([
-      untilEntries('/a', count + 1),
-      untilEntries('/b/queue', count),
-      untilEntries('/c/takers', count),
-    ]);
+    await Promise.all([untilEntries('/a', count + 1), untilEntries('/b/queue', 1), untilEntries('/c/takers', count)]);
   }
   expect(await reports()).toEqual([]);
 });

@@ -95,7 +95,7 @@ describe('a join', () => {
 });
 
 describe('a refused read is not taken for a free lock', () => {
-  const deny = (method: 'children' | 'exists' | 'listChildren') => (session: Session) =>
+  const deny = (method: 'exists' | 'listChildren') => (session: Session) =>
     vi.spyOn(session, method).mockImplementation(() => {
       throw DENIED;
     });
@@ -107,8 +107,7 @@ describe('a refused read is not taken for a free lock', () => {
     ['leader()', write, (session, path) => new LeaderElection(session, path).leader(), deny('listChildren')],
     ['a reader', write, (session, path) => new ReadWriteLock(session, path).acquireRead(), denyMultiRead],
     ['a writer', write, write, deny('exists')],
-    ['a semaphore that reads its parent', permit, permit, denyMultiRead],
-    ['a semaphore that lists its permits', permit, permit, deny('children')],
+    ['a semaphore', permit, permit, denyMultiRead],
     ['fencedSet', write, (session, path) => fencedSet(session, path, '', 1n), denyMultiRead],
   ];
   for (const [name, hold, call, refuse] of rows) {

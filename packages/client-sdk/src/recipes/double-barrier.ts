@@ -86,7 +86,7 @@ export class DoubleBarrier {
       await takeOver(this.#session, this.path, { signal });
       this.#round = { own, open };
     } catch (error) {
-      own.leave().catch(() => undefined);
+      own.abandon();
       throw reasonOf(error, signal, this.#session.signal);
     }
   }

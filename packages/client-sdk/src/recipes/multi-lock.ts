@@ -2,6 +2,7 @@ import type { Session } from '../client/api/session.js';
 import { derivedSignal, withSignal } from '../engine/work/work.js';
 import type { AcquireOptions, Holding } from './internal/holding.js';
 import { Lock } from './lock.js';
+import { sendNow } from './internal/own-znode.js';
 import { limitOf } from './internal/until-aborted.js';
 import { checkArguments } from '../base/options/call-arguments.js';
 import { requirePath } from '../base/options/path.js';
@@ -50,7 +51,7 @@ export class MultiLock {
       for (const path of this.paths) held.set(path, await new Lock(this.#session, path).acquire({ signal }));
     } catch (error) {
       // Release in the background, so that a caller that has given up does not have to wait.
-      release().catch(() => undefined);
+      sendNow(this.#session, release());
       throw error;
     }
     const tokens = new Map([...held].map(([path, { token }]) => [path, token]));

@@ -9,7 +9,7 @@ import { joinSignals } from '../base/signals/join-signals.js';
 import { SignalCarrier } from '../engine/work/work.js';
 import { SessionHolding, type AcquireOptions, type Holding } from './internal/holding.js';
 import { holdForRecipe } from './lock-queue/contender.js';
-import { ensureFolder, giveBack, PATIENTLY, withFolder, type OwnZnode } from './internal/own-znode.js';
+import { ensureFolder, giveBack, PATIENTLY, sendNow, withFolder, type OwnZnode } from './internal/own-znode.js';
 import { diagnosticsOf } from './internal/internals-of.js';
 import { pause } from './internal/lasting.js';
 import { Removal, type OnLoss } from './internal/removal.js';
@@ -128,7 +128,7 @@ export class Queue {
       throw reasonOf(error, signal, this.#session.signal);
     } finally {
       // Release in the background: the caller need not wait, whether it got an item or gave up.
-      first.releaseAtOnce().catch(() => undefined);
+      sendNow(this.#session, first.releaseAtOnce());
     }
   }
 

@@ -17,7 +17,7 @@ export interface Task {
   stuckMessage?: string;
   /** Why the function may have stopped early. If this is set, its return is not a success. */
   interruption?: { readonly reason: unknown };
-  /** Whether a nested `withLock` with these arguments would wait for this task. */
+  /** Whether the task holds the lock, or a permit, below this parent znode through this client. */
   readonly blocks?: (client: object, path: string) => boolean;
 }
 

@@ -3,7 +3,7 @@ import { isZklError, makeError } from '../../base/api/zkl-error.js';
 import type { CallOptions, CreateOptions } from '../../base/api/call-options.js';
 import type { Transaction } from '../../base/api/transaction.js';
 import type { Session } from '../../client/api/session.js';
-import { diagnosticsOf } from './internals-of.js';
+import { diagnosticsOf, internalsOf } from './internals-of.js';
 import { pause } from './lasting.js';
 import { IMPLICIT_CONTAINER } from '../../base/implicit-container.js';
 import { INTERNAL_CALL } from '../../base/internal-call.js';
@@ -144,4 +144,13 @@ export async function giveBack(session: Session, own: OwnZnode, isRetry = false)
       .catch(() => undefined);
     throw error;
   }
+}
+
+/**
+ * Sends a write that nobody awaits now, not at the end of the event loop's iteration. A serverless
+ * function may be frozen as soon as it has its error, and its queue entry would then block others.
+ */
+export function sendNow(session: Session, write: Promise<unknown>): void {
+  write.catch(() => undefined);
+  internalsOf(session).caller?.pipeline.flush();
 }

@@ -6,7 +6,7 @@ import type { Session, SessionOptions } from '../../client/api/session.js';
 import { deferredCloseOf, drainOf, internalsOf } from './internals-of.js';
 import { isPassing, openPatiently, retryPause } from './lasting.js';
 import type { SessionHolding } from './holding.js';
-import { sessionsWithFailedRelease } from './own-znode.js';
+import { sendNow, sessionsWithFailedRelease } from './own-znode.js';
 import { untilAborted } from './until-aborted.js';
 import { backgroundTimeout } from '../../base/process-hold.js';
 import { dispose } from '../../base/signals/join-signals.js';
@@ -171,7 +171,7 @@ export function refreshFor(held: SessionHolding, session: Session, signal: Abort
   return untilAborted(refreshing, signal)
     .then(() => session.signal.throwIfAborted())
     .catch((error: unknown) => {
-      held.releaseAtOnce().catch(() => undefined);
+      sendNow(session, held.releaseAtOnce());
       throw error;
     });
 }

@@ -6,7 +6,7 @@ import type { Turn } from '../../engine/stream/stream-turns.js';
 import type { Session } from '../../client/api/session.js';
 import { SessionHolding, type AcquireOptions } from '../internal/holding.js';
 import { observedHolding, observedWait } from './observed-locks.js';
-import { giveBack, PATIENTLY, type OwnZnode } from '../internal/own-znode.js';
+import { giveBack, PATIENTLY, sendNow, type OwnZnode } from '../internal/own-znode.js';
 import { Removal, type OnLoss, type SetListener } from '../internal/removal.js';
 import { LOOK, PlacesAhead, type Ahead } from './places.js';
 import { readFront, type Front } from './queue-front.js';
@@ -88,7 +88,7 @@ export class Contender implements OwnZnode {
   /** The watch on this contender's own entry, started when it first has to wait. */
   #removal: Removal | undefined;
 
-  private constructor(session: Session, terms: QueueTerms, own: OwnPlace) {
+  constructor(session: Session, terms: QueueTerms, own: OwnPlace) {
     this.#session = session;
     this.#terms = terms;
     this.path = own.path;
@@ -209,6 +209,11 @@ export class Contender implements OwnZnode {
     return this.#leaveMarked().then((hasLeft) => (hasLeft ? undefined : giveBack(this.#session, this)));
   }
 
+  /** Leaves without waiting for the result. */
+  abandon(): void {
+    sendNow(this.#session, this.leave());
+  }
+
   /**
    * Deletes the entry with the mark that it was first. Returns false on failure: the mark needs a
    * `set`, which can be refused where a plain `delete` is not.
@@ -291,7 +296,7 @@ async function queue(session: Session, terms: QueueTerms, options: AcquireOption
     try {
       if (await contender.untilFree(signal)) return contender;
     } catch (error) {
-      contender.leave().catch(() => undefined);
+      contender.abandon();
       throw error;
     }
   }
@@ -347,17 +352,21 @@ export async function holdIfFree(
       holding = contender.hold();
     }
   } finally {
-    if (holding === undefined) await untilAborted(contender.leave(), signal);
+    if (holding === undefined) {
+      const leaving = contender.leave();
+      sendNow(session, leaving);
+      await untilAborted(leaving, signal);
+    }
   }
   return holding;
 }
 
 /** The error for a holder whose lock was lost before its work was done. */
-export function lostError(path: string, cause?: unknown) {
+export function lostError(path: string, cause?: unknown, noun = 'lock') {
   const why = isZklError(cause, 'SESSION_EXPIRED') ? ` (${cause.message})` : '';
   return makeError({
     code: 'LOCK_LOST',
-    message: `The lock ${path} was lost before the work was done${why}`,
+    message: `The ${noun} ${path} was lost before the work was done${why}`,
     outcome: 'rejected',
     path,
     hint: 'Another client may hold it: check how much of the work was done, then retry',

@@ -52,7 +52,7 @@ const KNOWN_MAX = 256;
  */
 const RECENT_MS = 1_000;
 const CONTAINER = { mode: 'container' } as const;
-const SEQUENTIAL = { mode: 'ephemeralSequential' } as const;
+export const SEQUENTIAL = { mode: 'ephemeralSequential' } as const;
 
 /**
  * Appends an entry to a queue with one transaction, which also creates missing ancestors. Existing
@@ -144,12 +144,14 @@ function joining(
   return seen === undefined ? steps : steps.otherwise();
 }
 
-function placeIn(
+/** @param at - The index of the entry's creation among the results. */
+export function placeIn(
   { results, zxid }: TransactionResult,
   { folder, prefix }: PlaceTerms,
   turn: Turn | undefined,
+  at = -1,
 ): OwnPlace {
-  const [found, created] = [results[0], results.at(-1)];
+  const [found, created] = [results[0], results.at(at)];
   const place = created?.kind === 'created' ? parseEntryName(created.path.slice(folder.length + 1)) : undefined;
   if (created?.kind !== 'created' || place === undefined)
     throw new Error(`The server did not return the new queue entry under ${folder}`);

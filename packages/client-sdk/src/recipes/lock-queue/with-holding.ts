@@ -1,0 +1,144 @@
+/** What `withLock` and `withPermit` share. */
+import { makeError, type ZklError } from '../../base/api/zkl-error.js';
+import { checkArguments, checkCallOptions, checkClient } from '../../base/options/call-arguments.js';
+import { requirePath } from '../../base/options/path.js';
+import { badArguments, flag, show } from '../../base/options/validate.js';
+import type { Client } from '../../client/api/client.js';
+import type { Session } from '../../client/api/session.js';
+import { enclosingTasks } from '../../engine/work/tasks.js';
+import { Work, type Outcome } from '../../engine/work/work.js';
+import { lostError } from './contender.js';
+import { deferred } from '../internal/deferred.js';
+import type { AcquireOptions, Holding, SessionHolding } from '../internal/holding.js';
+import { diagnosticsOf, drainOf } from '../internal/internals-of.js';
+import { refreshFor, SessionUse, type SessionTerms } from '../internal/shared-session.js';
+import { limitOf } from '../internal/until-aborted.js';
+
+/** What one call asks for. */
+interface Request {
+  readonly path: string;
+  readonly data: string | undefined;
+  readonly ifAvailable: boolean;
+}
+
+/** What differs between a lock and a permit. */
+export interface Holdable {
+  readonly call: string;
+  readonly signature: string;
+  /** Precedes the path in messages. */
+  readonly noun: string;
+  /** Leads from the path to the parent znode of the holders. */
+  readonly suffix: string;
+  /** How many can hold it at a time. */
+  readonly permits: number;
+  take(session: Session, request: Request, signal: AbortSignal): Promise<SessionHolding | undefined>;
+}
+
+/** Acquires in the client's shared session, calls a function, and releases. */
+export async function withHolding<T>(
+  kind: Holdable,
+  client: Pick<Client, 'session'>,
+  path: string,
+  fn: (held: Pick<Holding, 'signal' | 'token'>) => T | Promise<T>,
+  options: AcquireOptions & SessionTerms & Partial<Omit<Request, 'path'>>,
+  surplus: unknown,
+): Promise<T | undefined> {
+  checkClient(kind.call, client, 'session');
+  checkArguments(kind.signature, options, surplus);
+  requirePath(path);
+  checkCallOptions(kind.call, options, ['endsWithConnection', 'ifAvailable', 'sessionTimeoutMs', 'data']);
+  if (typeof fn !== 'function') throw badArguments(`Invalid callback: ${show(fn)}`, `Call ${kind.signature}`, path);
+  const ifAvailable = flag('ifAvailable', options.ifAvailable, false);
+  const { data } = options;
+  if (data !== undefined && typeof data !== 'string')
+    throw badArguments(`Invalid data: ${show(data)}`, 'Pass a string', path);
+  const folder = path + kind.suffix;
+  if (enclosingTasks().filter((task) => task.blocks?.(client, folder)).length >= kind.permits) {
+    // A read of the queue would race with the release.
+    if (ifAvailable) return undefined;
+    if (options.timeoutMs === undefined) throw nestedError(kind, path);
+  }
+  const requestMs = diagnosticsOf(client).timeoutMs;
+  const { signal, timeoutMs = ifAvailable ? requestMs : undefined } = options;
+  const use = new SessionUse(client, options);
+  try {
+    const held = await acquire(kind, use, { path, data, ifAvailable }, { signal, timeoutMs });
+    if (held === undefined) return undefined;
+    const blocks = (via: object, at: string): boolean => via === client && at === folder && held.ended === undefined;
+    const name = `The function of ${kind.call} for ${path}`;
+    const work = new Work(drainOf(use.session!), { name, path: folder, blocks }, held);
+    let value: T;
+    try {
+      value = await work.run(async () => {
+        const outcome = await work.call(() => fn(work.argument({ token: held.token })));
+        // After the task, a closing client closes the session, which would look like a lost lock.
+        if (outcome.kind !== 'succeeded') throw errorOf(outcome, kind, path, held, work);
+        return outcome.value;
+      });
+    } catch (error) {
+      return await releaseAndThrow(held, work, error);
+    }
+    await held.releaseAfter(work);
+    return value;
+  } finally {
+    use.leave();
+  }
+}
+
+async function acquire(
+  kind: Holdable,
+  use: SessionUse,
+  request: Request,
+  options: AcquireOptions,
+): Promise<SessionHolding | undefined> {
+  using limit = limitOf(kind.call, request.path, options, use);
+  const { signal } = limit;
+  return await use.retry(signal, async (session) => {
+    const held = await kind.take(session, request, signal);
+    const refreshing = held && refreshFor(held, session, signal);
+    if (refreshing !== undefined) await refreshing;
+    return held;
+  });
+}
+
+/**
+ * If the release fails too, `await using` throws both errors. Only a failure uses that statement,
+ * because its compiled form would add hundreds of bytes to every held lock.
+ */
+async function releaseAndThrow(held: SessionHolding, work: Work, error: unknown): Promise<never> {
+  await using _ = deferred(() => held.releaseAfter(work));
+  throw error;
+}
+
+function nestedError({ call, suffix }: Holdable, path: string): Error {
+  const where = suffix === '' ? 'a function that holds this lock' : 'functions that hold all its permits';
+  return badArguments(
+    `${call} was called for ${path} inside ${where}, and would wait for itself`,
+    'Call the inner function directly, or pass timeoutMs if the outer function does not await this call',
+    path,
+  );
+}
+
+type Unsuccessful = Exclude<Outcome<unknown>, { kind: 'succeeded' }>;
+
+function errorOf(outcome: Unsuccessful, { noun }: Holdable, path: string, held: SessionHolding, work: Work): unknown {
+  const cause = outcome.kind === 'interrupted' ? outcome.reason : outcome.error;
+  if (held.ended !== undefined) return lostError(path, cause, noun);
+  if (outcome.kind === 'failed') return cause;
+  return interruptedError(noun, path, cause, work.isNestedInShutdown(outcome.reason));
+}
+
+/**
+ * Programs retry after `LOCK_LOST`. A closing client refuses that retry, except inside another
+ * function, where it would repeat the work again and again. There the code is `CLIENT_CLOSED`.
+ */
+function interruptedError(noun: string, path: string, cause: unknown, isFinal: boolean): ZklError {
+  return makeError({
+    code: isFinal ? 'CLIENT_CLOSED' : 'LOCK_LOST',
+    message: `The function of the ${noun} ${path} was asked to stop, so its work may be incomplete`,
+    outcome: 'rejected',
+    path,
+    hint: `The ${noun} was released: check how much of the work was done`,
+    cause,
+  });
+}
