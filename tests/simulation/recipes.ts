@@ -12,7 +12,7 @@ import { LeaderElection } from '@zkl/client-sdk/recipes/leader-election';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { MultiLock } from '@zkl/client-sdk/recipes/multi-lock';
 import { ReadWriteLock } from '@zkl/client-sdk/recipes/read-write-lock';
-import { Semaphore } from '@zkl/client-sdk/recipes/semaphore';
+import { Semaphore, withPermit } from '@zkl/client-sdk/recipes/semaphore';
 import type { Scenario, SimulatedProcess, Simulation } from '@zkl/testing/simulation';
 import { expectFault, FencedCounter, increment, NAMES, repeat, startAll, survive, type Scenarios } from './support.js';
 
@@ -78,6 +78,28 @@ export const RECIPES: Scenarios = {
       return repeat(p, () => withLock(client, '/lock', ({ token }) => increment(p, counter, token), options));
     });
     await survive(sim, () => counter.value);
+  },
+
+  async withPermit(sim) {
+    const spans: { fromMs: number; toMs: number }[] = [];
+    const work = async ({ signal }: Pick<Held, 'signal'>): Promise<void> => {
+      const span = { fromMs: sim.nowMs, toMs: -1 };
+      spans.push(span);
+      for (let step = 0; step < 3 && !signal.aborted; step++) {
+        span.toMs = sim.nowMs;
+        await sleep(700);
+      }
+    };
+    startAll(sim, (p) => {
+      const client = p.client();
+      const callers = [{}, {}, { timeoutMs: 1_500 }, { ifAvailable: true }];
+      return Promise.all(callers.map((options) => repeat(p, () => withPermit(client, '/limit', 3, work, options))));
+    });
+    await survive(sim, () => spans.length);
+    for (const { fromMs: atMs } of spans) {
+      const holders = spans.filter(({ fromMs, toMs }) => fromMs <= atMs && atMs <= toMs);
+      assert.ok(holders.length <= 3, `too many holders at ${atMs} ms`);
+    }
   },
 
   async 'the fencing tokens of Lock'(sim) {

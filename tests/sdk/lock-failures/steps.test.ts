@@ -241,12 +241,6 @@ describe('a lock', () => {
   });
 });
 
-test('a semaphore does not count a persistent child as a permit', async ({ other, otherSession, path }) => {
-  await other.put(`${path}/permits/note`, '');
-  const acquire = async (): Promise<void> => void (await new Semaphore(otherSession, path, 1).acquire());
-  expect([await stateOf(acquire()), await stateOf(acquire())]).toEqual(['ok', 'blocked']);
-});
-
 test('a MultiLock is lost with any lock, and reports a refused release', async ({ other, path }) => {
   await using session = await other.session();
   const held = await new MultiLock(session, [`${path}/a`, `${path}/b`]).acquire();

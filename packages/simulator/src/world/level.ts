@@ -78,6 +78,7 @@ function* milderSettings(settings: WorldSettings): Iterable<Partial<WorldSetting
   if (settings.actors > 1) yield { actors: 1 };
   if (settings.watches > 0) yield { watches: settings.watches - 1 };
   if (settings.partitions !== undefined) yield { partitions: undefined };
+  if (settings.permits !== undefined) yield { permits: undefined };
   if (settings.leases !== undefined) yield { leases: undefined };
   if (settings.mirrors) yield { mirrors: false };
   if (settings.sessionEndEveryMs > 0) yield { sessionEndEveryMs: 0 };

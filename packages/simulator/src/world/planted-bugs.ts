@@ -248,6 +248,11 @@ export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
     disk: { readUnits: 1, writeUnits: 20, spreadUnits: 10, stallRate: 0 },
     leases: { ttlMs: 200, waitMsMax: 60, holdMsMax: 40, lossRate: 0, duplicateRate: 1, duplicateMsMax: 40 },
   }),
+  bug('one-permit-too-many', 5, ['permits-are-limited'], {
+    ...HOLDING,
+    locks: false,
+    permits: { permits: 2, sessions: 1, callers: 2, impatientRate: 0.3, waitMsMax: 100, holdMsMax: 200, removeRate: 0 },
+  }),
   bug('token-does-not-grow', 10, ['one-holder'], HOLDING),
   bug('partition-released-early', 5, ['one-holder'], {
     ...HOLDING,

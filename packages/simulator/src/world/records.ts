@@ -68,10 +68,12 @@ export interface WatchRecord {
   isOver: boolean;
 }
 
-/** A period in which a client holds a lock or is an elected leader. */
+/** A period in which a client holds a lock or a permit, or is an elected leader. */
 export interface HoldRecord {
   readonly client: RecordedClient;
   readonly path: string;
+  /** The limit, if this is a permit of a semaphore. */
+  readonly permits?: number;
   readonly token: number;
   readonly sessionId: number;
   /** Whether the holder would find its signal aborted if it checked now. */

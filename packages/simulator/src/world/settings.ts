@@ -9,6 +9,7 @@ import { drawWorldMembers, type WorldMemberSettings } from './members/settings.j
 import type { WorldNetworkSettings } from './network.js';
 import { drawLeases, type LeaseSettings } from './lease-settings.js';
 import { drawPartitions, type PartitionSettings } from './partition-settings.js';
+import { drawPermits, type PermitSettings } from './permit-settings.js';
 import { drawStaleWatch, type StaleWatchSettings } from './stale-watch-settings.js';
 import { drawZooKeeper, type ZooKeeperSettings } from './zookeeper/settings.js';
 import { drawWork, type WorkSettings } from './work-settings.js';
@@ -105,6 +106,8 @@ export interface WorldSettings {
   readonly zookeeper: ZooKeeperSettings | undefined;
   /** The settings of the workers that share partitions. Undefined if the simulation has none. */
   readonly partitions: PartitionSettings | undefined;
+  /** The settings of the callers that share a semaphore. Undefined if the simulation has none. */
+  readonly permits: PermitSettings | undefined;
   /** How clients call `LockService`, if they do. */
   readonly leases: LeaseSettings | undefined;
   /** The number of clients that use zkl's SDK, as opposed to ZooKeeper's protocol. */
@@ -228,6 +231,7 @@ export function drawWorldSettings(seed: number, options: DrawWorldOptions = {}):
     members: undefined,
     zookeeper: undefined,
     partitions: drawPartitions(seed, options),
+    permits: hasBugs || options.mixed === true || options.liveness === true ? undefined : drawPermits(seed),
     clients: random.between(1, 4),
     heartbeatMs: random.between(25, Math.floor(electionTimeoutMs / 4)),
     electionTimeoutMs,

@@ -7,7 +7,7 @@ import { runWorldSeed, WORLD_LEVEL, type RunWorldOptions } from './level.js';
 testLevel(WORLD_LEVEL, {
   twice: [14, 22],
   seedsMin: 5,
-  reached: ['write done', 'linearizable done', 'local done', 'watch events', 'held'],
+  reached: ['write done', 'linearizable done', 'local done', 'watch events', 'held', 'permit held'],
   committedMin: 20,
   operationsMin: 20,
 });

@@ -5,6 +5,7 @@ import { leaseActor } from './lease-actor.js';
 import { mirrorActor } from './mirror-actor.js';
 import { parentsActor } from './parents-actor.js';
 import { partitionsActor, stopWorkers } from './partitions-actor.js';
+import { permitsActor } from './permits-actor.js';
 import { sessionActor } from './session-actor.js';
 import { ttlActor } from './ttl-actor.js';
 import { watchActor } from './watch-actor.js';
@@ -29,6 +30,8 @@ export function startActors(client: WorldClient): void {
     if (settings.mirrors) client.act('mirror', () => mirrorActor(client));
     for (let n = 1; n <= (settings.partitions?.workers ?? 0); n++)
       client.act(`worker ${n}`, () => partitionsActor(client, settings.partitions!));
+    for (let n = 1; n <= (settings.permits?.sessions ?? 0); n++)
+      client.act(`permits ${n}`, () => permitsActor(client, settings.permits!));
     // Watches run for as long as the client lives, and must have caught up when the simulation
     // ends.
     for (let n = 1; n <= settings.watches; n++) {

@@ -13,6 +13,7 @@ import { memberChanges } from './member-changes.js';
 import { mirrorIsState } from './mirror-is-state.js';
 import { oneHolder } from './one-holder.js';
 import { partitionsAreShared } from './partitions-are-shared.js';
+import { permitsAreLimited } from './permits-are-limited.js';
 import { realTimeOrder } from './real-time-order.js';
 import { sessionsEndInTime } from './sessions-end-in-time.js';
 import { timeFollowsLeader } from './time-follows-leader.js';
@@ -50,6 +51,7 @@ export const ALL_WORLD_CHECKERS: readonly WorldCheckerFactory[] = [
   holderDeadline,
   sessionsEndInTime,
   oneHolder,
+  permitsAreLimited,
   partitionsAreShared,
   mirrorIsState,
   zookeeperOrder,

@@ -1,3 +1,4 @@
+import { SEMAPHORE_ENTRY_DATA } from '@zkl/wire/internal';
 import type { Change } from '../../shared/committed-log.js';
 import { showZxid, type WorldChecker, type WorldView } from '../checker.js';
 import { PARTITIONS_PATH } from '../partition-settings.js';
@@ -18,7 +19,8 @@ export function exactlyOnce(world: WorldView): WorldChecker {
     onHealed: () => {
       const writes = new Map<string, Change[]>();
       for (const change of world.committed.changes) {
-        // The values of actors are unique, but the recipe `partitions` repeats its own.
+        // The values of actors are unique, but partitions and semaphores repeat their own.
+        if (change.data === SEMAPHORE_ENTRY_DATA) continue;
         if (typeof change.data !== 'string' || change.path.startsWith(PARTITIONS_PATH)) continue;
         const same = writes.get(change.data);
         if (same === undefined) writes.set(change.data, [change]);

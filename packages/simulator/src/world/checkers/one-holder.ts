@@ -18,6 +18,7 @@ export function oneHolder(world: WorldView): WorldChecker {
   const holds = new Map<string, HoldRecord[]>();
   return {
     onHeld: (hold) => {
+      if (hold.permits !== undefined) return;
       // Ignore a lock that was lost before its holder could use it.
       if (hold.isOver() || world.forced.has(hold.sessionId) || isRemoved(world, hold)) return;
       const before = holds.get(hold.path) ?? [];
