@@ -11,6 +11,7 @@ import { etcdLocks } from './etcd.js';
 import { killedHolders } from './killed-holder.js';
 import { LOCK_LOADS, runLockLoad, type LockLoad } from './lock-load.js';
 import { lockTable, type Column } from './lock-table.js';
+import { permitTable } from './permits.js';
 import { postgresLocks } from './postgres.js';
 import { DURABLE_REDLOCK, redisLocks } from './redis.js';
 import { zklLocks } from './zkl.js';
@@ -45,7 +46,7 @@ const PEERS: Readonly<Record<string, (surroundings: Surroundings) => Promise<Con
 };
 
 /** The values of `--rows` and `--peers`. */
-export const ROW_NAMES: readonly string[] = [...Object.keys(LOCK_LOADS), 'cold', 'queue', 'killed'];
+export const ROW_NAMES: readonly string[] = [...Object.keys(LOCK_LOADS), 'cold', 'queue', 'killed', 'permits'];
 export const PEER_NAMES: readonly string[] = Object.keys(PEERS);
 
 /**
@@ -94,6 +95,10 @@ async function benchClusters(
     const timesMs = await inTurns(queues, rounds, ({ drain }) => drain!(WAITERS));
     print(`\nuntil ${WAITERS} waiters have all held one lock, min / median / max`);
     for (const [index, { name }] of queues.entries()) print(`  ${name}: ${spread(timesMs[index]!)}`);
+  }
+  if (rows.includes('permits')) {
+    print(`\nPermits per second, and the longest wait: medians of ${rounds} rounds of ${options.seconds} s\n`);
+    for (const line of await permitTable(contestants, options)) print(line);
   }
   if (rows.includes('killed')) {
     print('\nfrom kill -9 of a holder with endsWithConnection to the next holder, min / median / max');

@@ -17,7 +17,12 @@ export interface Contestant {
   readonly write?: ((key: number) => Promise<unknown>) | undefined;
   /** The writes that take and release a free lock, without the client's other work for it. */
   readonly transactions?: ((lock: number) => Promise<unknown>) | undefined;
+  /** Connects `INSTANCES` clients to one semaphore of `PERMITS` permits. */
+  readonly openSemaphore?: (() => Promise<AcquirePermit>) | undefined;
 }
+
+/** Waits for a permit through the client with this number. */
+export type AcquirePermit = (instance: number) => Promise<{ release(): Promise<unknown> }>;
 
 /** What contestants are made with. */
 export interface Surroundings {
@@ -33,3 +38,6 @@ export interface Surroundings {
 export const CALLERS_MAX = 64;
 /** Callers that want one lock. */
 export const CONTENDERS = 16;
+/** Clients that share a semaphore. */
+export const INSTANCES = 3;
+export const PERMITS = 5;

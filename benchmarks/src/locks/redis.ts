@@ -1,6 +1,6 @@
 import { findProgram } from '../compare/peers/packages.js';
 import { startRedis } from '../stores/redis-server.js';
-import type { Contestant, Surroundings } from './contestant.js';
+import { INSTANCES, PERMITS, type AcquirePermit, type Contestant, type Surroundings } from './contestant.js';
 import { npmClient } from './npm-clients.js';
 
 interface RedisClient {
@@ -13,6 +13,14 @@ interface Redlock {
 }
 interface RedlockModule {
   readonly default: new (clients: readonly RedisClient[], settings: object) => Redlock;
+}
+interface SemaphoreModule {
+  readonly Semaphore: new (
+    client: RedisClient,
+    key: string,
+    limit: number,
+    options: object,
+  ) => { acquire(): Promise<void>; release(): Promise<void> };
 }
 
 const DURATION_MS = 30_000;
@@ -33,10 +41,22 @@ export async function redisLocks(surroundings: Surroundings, isDurable: boolean)
   cleanup.defer(() => client.disconnect());
   // Who waits for a lock asks for it again and again.
   const locks = new redlock.default([client], { retryCount: -1 });
+  const openSemaphore = async (): Promise<AcquirePermit> => {
+    const found = await npmClient<SemaphoreModule>('redis-semaphore', '5.6.2', surroundings);
+    if (found === undefined) throw new Error('Install redis-semaphore, or leave out the Redis peers');
+    const clients = Array.from({ length: INSTANCES }, () => new Redis(port, '127.0.0.1'));
+    cleanup.defer(() => clients.forEach((each) => each.disconnect()));
+    return async (instance) => {
+      const permit = new found.Semaphore(clients[instance]!, 'limit', PERMITS, { acquireTimeout: 3_600_000 });
+      await permit.acquire();
+      return permit;
+    };
+  };
   return {
     name,
     canWait: true,
     withLock: (lock, work) => locks.using([`lock-${lock}`], DURATION_MS, work),
     write: isDurable ? (key) => client.set(`plain-${key}`, 'value') : undefined,
+    openSemaphore,
   };
 }

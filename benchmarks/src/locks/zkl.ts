@@ -2,15 +2,15 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type * as sdk from '@zkl/client-sdk';
 import type * as recipes from '@zkl/client-sdk/recipes/lock';
 import type { Cleanup } from './cleanup.js';
-import { CALLERS_MAX, type Contestant } from './contestant.js';
+import { CALLERS_MAX, INSTANCES, PERMITS, type AcquirePermit, type Contestant } from './contestant.js';
 
 /** The SDK of some release. */
-export type Sdk = Pick<typeof sdk, 'createClient' | 'withLock'> & Pick<typeof recipes, 'Lock'>;
+export type Sdk = Pick<typeof sdk, 'createClient' | 'Semaphore' | 'withLock'> & Pick<typeof recipes, 'Lock'>;
 
 /** `withLock` with its defaults. All callers share one client, as with redlock and etcd3. */
 export async function zklLocks(
   name: string,
-  { createClient, Lock, withLock }: Sdk,
+  { createClient, Lock, Semaphore, withLock }: Sdk,
   endpoints: readonly string[],
   cleanup: Cleanup,
 ): Promise<Contestant> {
@@ -38,6 +38,12 @@ export async function zklLocks(
     const { path } = results[1] as { readonly path: string };
     return await session.transaction().when(path, { czxid: zxid }).delete(path).commit();
   };
+  const openSemaphore = async (): Promise<AcquirePermit> => {
+    const clients = Array.from({ length: INSTANCES }, () => createClient({ endpoints }));
+    cleanup.defer(() => Promise.all(clients.map((each) => each.close())));
+    const sessions = await Promise.all(clients.map((each) => each.session()));
+    return (instance) => new Semaphore(sessions[instance]!, '/limit', PERMITS).acquire();
+  };
   return {
     name,
     canWait: true,
@@ -45,5 +51,6 @@ export async function zklLocks(
     write: (key) => client.set(`/plain-${key}`, 'value'),
     transactions,
     drain,
+    openSemaphore,
   };
 }
