@@ -1,7 +1,9 @@
-import { createClient, withLock } from '@zkl/client-sdk';
+import { setTimeout as delay } from 'node:timers/promises';
+import { createClient, Semaphore, withLock } from '@zkl/client-sdk';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { contend, faultsOf, LockPrograms, type Held } from './lock-trial.js';
 import { Cleanup } from '../support/cleanup.js';
+import { until } from '../support/until.js';
 import { leaderOf, startRelease, type ServerProgram } from './release-servers.js';
 import { BuiltRelease, thisRelease } from './programs.js';
 import { isInHistory, PREVIOUS_RELEASE } from './release-source.js';
@@ -59,6 +61,59 @@ describe.skipIf(!isInHistory(PREVIOUS_RELEASE.commit))('clients of the previous 
       await Promise.all(callers);
       expect(all).toHaveLength(80);
       expect(faultsOf(all)).toEqual([]);
+    },
+    TIMEOUT_MS,
+  );
+
+  it.each(['the previous', 'this'])(
+    'a semaphore keeps its limit in a deploy and its rollback, on servers of %s release',
+    async (servers) => {
+      await using cleanup = new Cleanup();
+      const { endpoints } = await startRelease(cleanup, servers === 'this' ? now : last.server);
+      const PERMITS = 3;
+      const current = { createClient, Semaphore };
+      const previous = (await import(last.sdkModule)) as typeof current;
+      let [holders, holdersMax] = [0, 0];
+      const start = (sdk: typeof current) => {
+        const client = sdk.createClient({ endpoints, sessionTimeoutMs: 60_000, logger: false });
+        const stopping = new AbortController();
+        const call = async (semaphore: Semaphore, caller: number): Promise<void> => {
+          while (!stopping.signal.aborted) {
+            const timeoutMs = caller % 3 === 0 ? 1 + Math.random() * 50 : undefined;
+            const held = await semaphore.acquire({ timeoutMs }).catch((error: Error) => {
+              if (error.name !== 'TimeoutError') throw error;
+            });
+            if (!held) continue;
+            holdersMax = Math.max(holdersMax, ++holders);
+            await delay(Math.random() * 40);
+            holders -= 1;
+            instance.done += 1;
+            await held.release();
+          }
+        };
+        const running = client.session().then((session) => {
+          const semaphore = new sdk.Semaphore(session, '/partner', PERMITS);
+          return Promise.all(Array.from({ length: 5 }, (_, caller) => call(semaphore, caller)));
+        });
+        const stop = async (): Promise<void> => {
+          stopping.abort();
+          await running.finally(() => client.close());
+        };
+        const instance = { done: 0, stop };
+        cleanup.add(stop);
+        return instance;
+      };
+      const instances = [previous, previous, previous].map(start);
+      for (const sdk of [current, previous]) {
+        for (const at of instances.keys()) {
+          const next = start(sdk);
+          await instances[at]!.stop();
+          instances[at] = next;
+          for (const instance of instances) instance.done = 0;
+          await until('every instance to get permits', () => instances.every(({ done }) => done >= 15));
+        }
+      }
+      expect(holdersMax).toBe(PERMITS);
     },
     TIMEOUT_MS,
   );

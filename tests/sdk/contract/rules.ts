@@ -170,8 +170,8 @@ export function returnsHandle(acquire: Acquire, enclose: Run): Row {
     async shutdown(fixture) {
       const [client, observer] = [fixture.client(), fixture.client()];
       const held = await acquire(await client.session());
-      // A queue and a semaphore free the lock of their waiters in the background.
-      await until(async () => (await heldPaths(observer)).every((path) => !/\/(takers|queue)\/lock-/.test(path)));
+      // A queue frees its takers' lock in the background, after it has handed out the item.
+      await until(async () => (await heldPaths(observer)).every((path) => !path.includes('/takers/')));
       const [onClosed, paths] = [vi.fn(), await heldPaths(observer)];
       const closing = client.close().then(onClosed);
       expect(held.signal.aborted).toBe(true);
