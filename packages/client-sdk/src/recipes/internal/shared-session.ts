@@ -28,8 +28,8 @@ function closeIdle(): void {
 }
 
 /**
- * The session that the calls of `withLock` and `runOnce` share if they have the same client and
- * session options. It is opened for the first call, and closed a minute after the last.
+ * The session that the calls of `withLock`, `withPermit` and `runOnce` share if they have the same
+ * client and session options. It is opened for the first call, and closed a minute after the last.
  */
 class SharedSession {
   readonly #client: Pick<Client, 'session'>;
