@@ -14,23 +14,32 @@ export interface ZklPrograms {
   readonly load: string;
 }
 
+/** Bundles an entry file of a workspace, and returns the path of the bundle. */
+type Bundler = (workspace: string, entry: string) => Promise<string>;
+
 /**
  * Every commit gets the same bundler settings, which affect a server's start, and the working
- * tree's generator.
+ * tree's benchmarks.
  *
  * @param commit - Default: the working tree.
  */
-export async function buildZklPrograms(cleanup: Cleanup, commit?: string): Promise<ZklPrograms> {
+export async function bundlerOf(cleanup: Cleanup, commit?: string): Promise<Bundler> {
   const source = commit === undefined ? undefined : await ReleaseSource.of(commit);
   if (source) cleanup.defer(() => source.remove());
-  const bundle = async (workspace: string, entry: string): Promise<string> => {
+  return async (workspace, entry) => {
     const directory = await makeBuildDirectory(join(ROOT, workspace), 'compare-');
     cleanup.defer(() => rm(directory, { recursive: true, force: true }));
-    await buildFile(entry, directory, source ? [ownPackages(source.folder)] : []);
+    const tree = source && workspace !== 'benchmarks' ? source.folder : ROOT;
+    await buildFile(join(tree, workspace, entry), directory, source ? [ownPackages(source.folder)] : []);
     return join(directory, `${basename(entry, '.ts')}.js`);
   };
+}
+
+/** @param commit - Default: the working tree. */
+export async function buildZklPrograms(cleanup: Cleanup, commit?: string): Promise<ZklPrograms> {
+  const bundle = await bundlerOf(cleanup, commit);
   return {
-    server: await bundle('packages/server', join(source?.folder ?? ROOT, 'packages/server/src/bin/zkl-server.ts')),
-    load: await bundle('benchmarks', join(ROOT, 'benchmarks/src/bin/sdk-load.ts')),
+    server: await bundle('packages/server', 'src/bin/zkl-server.ts'),
+    load: await bundle('benchmarks', 'src/bin/sdk-load.ts'),
   };
 }
