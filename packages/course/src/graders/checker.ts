@@ -122,7 +122,7 @@ interface Written {
 const clusters = new Map<string, Written>();
 
 function calmRun(servers: number): Run {
-  return new Run({ mode: 'calm', seed: 4, servers, bugs: '', hasRules: false, actions: [] }).advance(3_000);
+  return new Run({ mode: 'calm', seed: 4, servers, bugs: '', rulesUntil: 0, actions: [] }).advance(3_000);
 }
 
 function leaderOf({ servers }: CoreCluster): CoreServer {

@@ -23,7 +23,7 @@ function shortfallOf(moment: Moment, breakIt: BreakIt): string | undefined {
   if (moment.mode === 'storm') return 'This run uses random faults. Find one by hand.';
   const switched = [`bugs.${moment.bugs}`, ...moment.actions.map(({ command }) => command)];
   const used = new Set(switched.filter((command) => /^bugs\../.test(command)));
-  const run = new Run({ ...moment, hasRules: false });
+  const run = new Run({ ...moment, rulesUntil: 0 });
   const end = Math.max(moment.at ?? 0, moment.actions.at(-1)?.at ?? 0) + GRACE_UNITS;
   if (breakIt.goal === 'stall')
     return used.size > 0 ? 'The run must have no further bug.' : whyNoStall(run.advance(end + STALL_UNITS));

@@ -48,13 +48,17 @@ function PlayPage({ lab, player }: PlayProps) {
   useLab(lab, ({ fault, randomRuns, player: now }) => [fault, randomRuns, now?.frame, now?.isPlaying ? -1 : now?.at]);
   // A stalled cluster has no new frame, so only the time changes the headline.
   useLab(lab, ({ player: now }) => [BUILT_IN.asksForStall && now !== undefined && isStalled(now.run, now.at)]);
+  useLab(lab, ({ player: now }) => [now?.isChecked]);
   const { route, fault } = lab;
   const { frame } = player;
   const more = useMemo(() => <More lab={lab} player={player} />, [player, frame.bugs]);
   return (
     <main>
       <div class="screen">
-        <Head {...(route.kind === 'lesson' ? lessonHead(lab, route) : playHead(lab, player))} />
+        <Head
+          {...(route.kind === 'lesson' ? lessonHead(lab, route) : playHead(lab, player))}
+          isUnchecked={!player.isChecked && lab.randomRuns === undefined}
+        />
         <section class="stage" aria-label="The servers">
           <Ring frame={frame} lab={lab}>
             <span class="clients" aria-hidden="true">

@@ -1,5 +1,5 @@
 import type { RandomRunsProgress } from '../run/random-runs.js';
-import { BadLink, formatMoment, parseMoment, type Command } from '../run/moment.js';
+import { BadLink, formatMoment, parseMoment, rewind, type Command } from '../run/moment.js';
 import { FIRST_SCENE, type Player } from '../run/player.js';
 import { LESSONS } from '../words/lessons.js';
 import { FAULTS, type Fault } from '../words/moves.js';
@@ -70,7 +70,7 @@ export class Lab {
     const setup = this.player?.run.setup;
     const isExercise = setup?.mode === 'calm' && (setup.bugs !== '' || BUILT_IN.asksForStall);
     this.open(
-      isExercise ? formatMoment({ ...setup, actions: [], at: parseMoment(FIRST_SCENE).at }) : '#',
+      isExercise ? formatMoment({ ...rewind(setup, 0), actions: [], at: parseMoment(FIRST_SCENE).at }) : '#',
       wantsMotion(),
     );
   }

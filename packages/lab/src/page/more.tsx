@@ -7,7 +7,8 @@ import type { PlayProps } from './use-lab.js';
 
 export function More({ lab, player }: PlayProps) {
   const switchTo = (bugs: string): void => {
-    if (player.isAtEnd) lab.open(FIRST_SCENE);
+    // Only a cluster that is still checked can show which rule the next bug breaks.
+    if (player.isAtEnd || (bugs !== '' && !player.isChecked)) lab.open(FIRST_SCENE);
     lab.steer((shown) => shown.pause());
     lab.act([`bugs.${bugs}`]);
     document.querySelector<HTMLElement>('.offers button')?.focus();

@@ -1,6 +1,8 @@
 /** Maps a URL fragment to what the page shows. */
-import { BadLink, fieldsOf, parseMoment, wholeNumber } from '../run/moment.js';
+import { PLANTED_BUGS } from '@zkl/simulator/core';
+import { allowOnly, BadLink, fieldsOf, parseMoment, TIME_MAX, wholeNumber, type Setup } from '../run/moment.js';
 import { FIRST_SCENE, Player } from '../run/player.js';
+import { switchesOf } from '../run/settings.js';
 import { slidesOf, type Slide } from '../run/slides.js';
 import { LESSONS } from '../words/lessons.js';
 
@@ -8,7 +10,8 @@ export interface LessonRoute {
   readonly kind: 'lesson';
   readonly player: Player;
   readonly number: number;
-  readonly guess?: number;
+  /** The index of the answer that the reader has chosen. */
+  readonly guess?: number | undefined;
 }
 
 export interface StoryRoute {
@@ -24,19 +27,43 @@ export type Route = { readonly kind: 'play'; readonly player: Player } | LessonR
 export function routeOf(link: string): Route {
   const fields = fieldsOf(link);
   const [lesson, name] = [fields.get('lesson'), fields.get('story')];
-  if (lesson !== null) {
-    const number = wholeNumber('lesson', lesson, 1, LESSONS.length);
-    return { kind: 'lesson', number, player: new Player(parseMoment(LESSONS[number - 1]!.link)) };
-  }
+  if (lesson !== null) return lessonOf(wholeNumber('lesson', lesson, 1, LESSONS.length), fields);
   if (name !== null) {
+    allowOnly(fields, ['story', 'slide']);
     if (!Object.hasOwn(BUILT_IN.stories, name)) throw new BadLink('there is no story of this name');
     const slides = slidesOf(BUILT_IN.stories[name]!);
     return { kind: 'story', name, slides, number: wholeNumber('slide', fields.get('slide') ?? '1', 1, slides.length) };
   }
-  return { kind: 'play', player: new Player(parseMoment(link.length > 1 ? link : FIRST_SCENE)) };
+  const moment = parseMoment(link.length > 1 ? link : FIRST_SCENE);
+  checkBugs(moment);
+  return { kind: 'play', player: new Player(moment) };
+}
+
+/** Accepts the simulator's bugs and every switch in the core: `vopr` prints links for both. */
+function checkBugs({ bugs, actions }: Setup): void {
+  const known = [...PLANTED_BUGS.flatMap(({ switches }) => switches), ...BUILT_IN.switches];
+  const later = actions.flatMap(({ command }) => /^bugs\.(.*)/.exec(command)?.[1] ?? []);
+  const unknown = [bugs, ...later].flatMap((each) => [...switchesOf(each)]).find((name) => !known.includes(name));
+  if (unknown !== undefined) throw new BadLink(`the lab has no bug "${unknown.slice(0, 40)}"`);
+}
+
+function lessonOf(number: number, fields: URLSearchParams): LessonRoute {
+  allowOnly(fields, ['lesson', 'guess', 'at']);
+  const { link, answers } = LESSONS[number - 1]!;
+  const [guess, at] = [fields.get('guess'), fields.get('at')];
+  const player = new Player(parseMoment(link));
+  if (at !== null) player.seek(wholeNumber('at', at, 0, TIME_MAX));
+  return {
+    kind: 'lesson',
+    number,
+    player,
+    guess: guess === null ? undefined : wholeNumber('guess', guess, 1, answers.length) - 1,
+  };
 }
 
 export function linkOf(route: Route): string {
   if (route.kind === 'play') return route.player.link;
-  return route.kind === 'lesson' ? `#lesson=${route.number}` : `#story=${route.name}&slide=${route.number}`;
+  if (route.kind === 'story') return `#story=${route.name}&slide=${route.number}`;
+  const { number, guess, player } = route;
+  return `#lesson=${number}${guess === undefined ? '' : `&guess=${guess + 1}`}&at=${Math.floor(player.at)}`;
 }

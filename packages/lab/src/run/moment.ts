@@ -15,8 +15,9 @@
  * - `at=4100`: the moment, in quarters of a simulated millisecond; without it, a storm opens
  *   shortly before its failure.
  * - `bugs=a+b`: planted bugs that are enabled from the start.
- * - `rules=off`: the run continues after an invariant is violated.
- * - `lesson=2`, `story=NAME&slide=3`: a lesson; a slide of a story.
+ * - `rules=2170`, `rules=off`: the invariants are checked only before this time, or never.
+ * - `lesson=2&guess=1&at=2500`: a lesson, the answer that was chosen, and the moment.
+ * - `story=NAME&slide=3`: a slide of a story.
  */
 
 /**
@@ -50,8 +51,8 @@ export interface Setup {
   readonly members?: boolean | undefined;
   /** Planted bugs that are on from the start, joined by `+`. */
   readonly bugs: string;
-  /** Whether a broken invariant stops the run. */
-  readonly hasRules: boolean;
+  /** The invariants are checked before this time: never for 0, and always for `Infinity`. */
+  readonly rulesUntil: number;
   /** The user's actions, sorted by time. */
   readonly actions: readonly Action[];
 }
@@ -65,13 +66,13 @@ export interface Moment extends Setup {
 export class BadLink extends Error {}
 
 /** For example `#seed=4&do=2100:kill.5,3400:start.5&at=3500`. */
-export function formatMoment({ mode, seed, servers, members, bugs, hasRules, actions, at }: Moment): string {
+export function formatMoment({ mode, seed, servers, members, bugs, rulesUntil, actions, at }: Moment): string {
   const fields = {
     [mode === 'storm' ? 'storm' : 'seed']: seed,
     servers,
     members: members === undefined ? '' : members ? 'on' : 'off',
     bugs,
-    rules: hasRules ? '' : 'off',
+    rules: rulesUntil === Infinity ? '' : rulesUntil || 'off',
     do: actions.map((action) => `${action.at}:${action.command}`).join(','),
     at: at === undefined ? '' : Math.floor(at),
   };
@@ -84,6 +85,15 @@ export function fieldsOf(link: string): URLSearchParams {
   return new URLSearchParams(link.slice(link.indexOf('#') + 1).replaceAll('+', '%2B'));
 }
 
+/** @throws {BadLink} If a field would be ignored, because it is not one of these or is repeated. */
+export function allowOnly(fields: URLSearchParams, names: readonly string[]): void {
+  for (const name of fields.keys()) {
+    if (!names.includes(name))
+      throw new BadLink(`it cannot have the field "${name.slice(0, 40)}", only ${names.join(', ')}`);
+    if (fields.getAll(name).length > 1) throw new BadLink(`it has the field "${name}" twice`);
+  }
+}
+
 /** @throws {BadLink} */
 export function parseMoment(link: string): Moment {
   const fields = fieldsOf(link);
@@ -94,6 +104,7 @@ export function parseMoment(link: string): Moment {
   const mode = fields.has('storm') ? 'storm' : 'calm';
   const seed = number(mode === 'storm' ? 'storm' : 'seed', 0, Number.MAX_SAFE_INTEGER);
   if (seed === undefined) throw new BadLink('it has no seed');
+  allowOnly(fields, [...(mode === 'storm' ? ['storm', 'members'] : ['seed']), 'servers', 'bugs', 'rules', 'do', 'at']);
   const bugs = fields.get('bugs') ?? '';
   if (!COMMAND.test(`bugs.${bugs}`)) throw new BadLink('"bugs" takes names of planted bugs, joined by +');
   const members = fields.get('members');
@@ -104,7 +115,7 @@ export function parseMoment(link: string): Moment {
     servers: number('servers', 1, SERVERS_MAX),
     members: members === null ? undefined : members === 'on',
     bugs,
-    hasRules: fields.get('rules') !== 'off',
+    rulesUntil: parseRules(fields.get('rules')),
     actions: parseActions(fields.get('do') ?? ''),
     at: number('at', 0, TIME_MAX),
   };
@@ -120,15 +131,31 @@ export function wholeNumber(name: string, text: string, min: number, max: number
 const COMMAND =
   /^(?:(?:kill|start|freeze|wake|part|join)\.[1-9]|(?:cut|mend)\.([1-9])-(?!\1)[1-9]|voters\.[1-9]{1,9}|bugs\.[a-z+-]{0,300})$/;
 
+function parseRules(text: string | null): number {
+  if (text === null) return Infinity;
+  if (text === 'off') return 0;
+  if (!/^\d+$/.test(text)) throw new BadLink('"rules" must be off, or a time');
+  return wholeNumber('rules', text, 0, TIME_MAX);
+}
+
 function parseActions(text: string): Action[] {
   const parts = text === '' ? [] : text.split(',');
   if (parts.length > ACTIONS_MAX) throw new BadLink(`it has more than ${ACTIONS_MAX} actions`);
   const actions = parts.map((part) => {
-    const [at = '', command = ''] = part.split(':');
+    const [, at = '', command = ''] = /^(.*?):(.*)$/.exec(part) ?? [];
     if (!COMMAND.test(command)) throw new BadLink(`"${part.slice(0, 40)}" is not an action like 2100:kill.5`);
     return { at: wholeNumber('do', at, 0, TIME_MAX), command: command as Command };
   });
   return actions.sort((a, b) => a.at - b.at);
+}
+
+/** The setup without what the user did after `at`: the actions, and switching the checks off. */
+export function rewind(setup: Setup, at: number): Setup {
+  return {
+    ...setup,
+    rulesUntil: setup.rulesUntil <= at ? setup.rulesUntil : Infinity,
+    actions: setup.actions.filter((action) => action.at <= at),
+  };
 }
 
 /** The servers that a command names. */

@@ -49,6 +49,11 @@ export class Player {
     return this.#run.isOver && this.#at >= this.#run.end;
   }
 
+  /** Whether the invariants are checked at the moment that is shown. */
+  get isChecked(): boolean {
+    return this.#run.isCheckedAt(this.#at);
+  }
+
   get link(): string {
     return formatMoment({ ...this.#run.setup, at: this.#at });
   }

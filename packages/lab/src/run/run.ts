@@ -5,11 +5,22 @@ import {
   serverCount,
   switchPlantedBugs,
   Violation,
+  type Checker,
+  type CheckerFactory,
   type Events,
   type Link,
   isServingLeader,
 } from '@zkl/simulator/core';
-import { BadLink, serversOf, TIME_MAX, type Action, type Command, type ServerVerb, type Setup } from './moment.js';
+import {
+  BadLink,
+  rewind,
+  serversOf,
+  TIME_MAX,
+  type Action,
+  type Command,
+  type ServerVerb,
+  type Setup,
+} from './moment.js';
 import { Recorder, CLIENT_UNITS } from './recorder.js';
 import { CALM_DISK, settingsOf, SLOW_DISK, switchesOf } from './settings.js';
 
@@ -48,7 +59,7 @@ export class Run {
     if (setup.mode === 'storm' && setup.actions.some(({ command }) => command.startsWith('voters.')))
       throw new BadLink('a storm makes its own membership changes');
     this.record = new Recorder(() => this.cluster.queue.now);
-    this.cluster = new CoreCluster(settings, [() => this.record, ...(setup.hasRules ? ALL_CHECKERS : [])]);
+    this.cluster = new CoreCluster(settings, [() => this.record, ...this.#checkers()]);
     this.cluster.network.observer = this.record;
     this.#switchBugs(setup.bugs);
     if (setup.mode === 'calm') startClients(this.cluster, this.record);
@@ -76,7 +87,16 @@ export class Run {
   }
 
   get breach(): Breach | undefined {
-    return this.#failure && breachOf(this.#failure);
+    const failure = this.#failure;
+    // A follower refuses to drop committed writes before this invariant's checker can see it.
+    if (failure instanceof CommittedLost && this.isCheckedAt(this.#end))
+      return { rule: 'committed-never-truncated', message: failure.message };
+    return failure && breachOf(failure);
+  }
+
+  /** Whether the violation of an invariant at this time stops the run. */
+  isCheckedAt(at: number): boolean {
+    return at < this.#setup.rulesUntil;
   }
 
   /** Simulates up to a time, or to the run's end. The result does not depend on the step size. */
@@ -96,15 +116,27 @@ export class Run {
   }
 
   /**
-   * Returns the run with these commands at `at`, and without the actions after it. For a time in
-   * the past, it replays the run from the start, so that no state has to be copied.
+   * Returns the run with these commands at `at`, and without what the user did after it. For a time
+   * in the past, it replays the run from the start, so that no state has to be copied.
    */
   branch(at: number, commands: readonly Command[]): Run {
-    const past = this.#setup.actions.filter((action) => action.at <= at);
-    const setup = { ...this.#setup, actions: [...past, ...commands.map((command): Action => ({ at, command }))] };
+    const past = rewind(this.#setup, at);
+    const setup = { ...past, actions: [...past.actions, ...commands.map((command): Action => ({ at, command }))] };
     if (at < this.#end) return new Run(setup).advance(at);
     this.#setup = setup;
     return this.advance(at);
+  }
+
+  /** The checkers of all invariants. Their hooks are called only while the run is checked. */
+  #checkers(): CheckerFactory[] {
+    if (!this.isCheckedAt(0)) return [];
+    const get = (checker: Checker, name: keyof Checker): unknown => {
+      const hook = checker[name];
+      if (typeof hook !== 'function') return hook;
+      return (...args: unknown[]): unknown =>
+        this.isCheckedAt(this.cluster.queue.now) && Reflect.apply(hook, checker, args);
+    };
+    return ALL_CHECKERS.map((create) => (world) => new Proxy(create(world), { get }));
   }
 
   #runUntil(to: number): void {
@@ -123,7 +155,8 @@ export class Run {
       // A random run repairs its faults and then checks liveness. A fault that the user adds after
       // that can prevent progress, which is not a protocol bug.
       if (breachOf(error).rule !== 'liveness' || !this.#isHandledLate) this.#failure = error as Error;
-      if (error instanceof CommittedLost) this.record.onCommittedLost(error);
+      if (error instanceof CommittedLost && !this.isCheckedAt(this.cluster.queue.now))
+        this.record.onCommittedLost(error);
       // The exception interrupted the event before the recorder was notified, so refresh all
       // servers.
       servers.forEach(this.record.touch);

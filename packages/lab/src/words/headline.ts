@@ -149,7 +149,7 @@ function describeBreach({ rule, message }: Breach, writes: Writes): Headline {
     })
     .replace(
       /^asked to cut the log at (\w+).*\((\w+)\)$/,
-      'its leader orders it to drop everything after $1, although everything up to $2 was committed',
+      'the leader orders a follower to drop everything after $1, although everything up to $2 was committed',
     );
   const source = rule === 'assertion' || rule === 'error' ? '' : ` The broken rule is “${rule}”.`;
   return {

@@ -85,8 +85,8 @@ it.each(MISTAKES)('the demonstration of $bugs loses a write, and the same faults
   const moment = parseMoment(demonstrationOf(mistake));
   const { title, text } = headlineOf(watch(new Player(moment)));
   expect(title).toMatch(/^Stop!/);
-  expect(text).toMatch(/That is not a majority|orders it to drop/);
-  expect(headlineOf(watch(new Player({ ...moment, hasRules: false }))).title).toMatch(/(They|Leader 4) forgot/);
+  expect(text).toMatch(/That is not a majority|orders a follower to drop/);
+  expect(headlineOf(watch(new Player({ ...moment, rulesUntil: 0 }))).title).toMatch(/(They|Leader 4) forgot/);
   expect(headlineOf(new Player({ ...moment, actions: moment.actions.slice(1), at: 6_000 })).title).toMatch(
     /Nothing is lost/,
   );

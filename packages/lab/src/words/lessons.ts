@@ -91,7 +91,7 @@ export const LESSONS: readonly Lesson[] = [
   },
   {
     title: 'Alone, with a bug',
-    link: '#seed=4&rules=off&do=2100:bugs.commit-without-quorum,2100:part.5&at=2500',
+    link: '#seed=4&rules=2100&do=2100:bugs.commit-without-quorum,2100:part.5&at=2500',
     until: 4100,
     situation:
       'To be faster, this leader commits a write as soon as its own disk has it. It is cut off, and has committed G.',
@@ -102,7 +102,7 @@ export const LESSONS: readonly Lesson[] = [
   },
   {
     title: 'Who should lead, with a bug',
-    link: '#seed=4&rules=off&do=2100:bugs.elect-by-id+skip-history-check,2100:kill.4,3200:kill.5,3200:kill.3,3701:start.4&at=3700',
+    link: '#seed=4&rules=2100&do=2100:bugs.elect-by-id+skip-history-check,2100:kill.4,3200:kill.5,3200:kill.3,3701:start.4&at=3700',
     until: 4900,
     situation: 'Server 4 has missed writes again. This time the servers vote by id alone.',
     question: 'Server 4 comes back. What happens?',

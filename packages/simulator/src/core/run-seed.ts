@@ -1,6 +1,6 @@
 /**
  * Runs a seed of the core. This is separate from `CORE_LEVEL` so that the lab's bundle omits what
- * only `vopr` needs: the table of planted bugs, the minimiser's settings and one checker.
+ * only `vopr` needs: the minimiser's settings and one checker.
  */
 import { ALL_CHECKERS } from './checkers/all-checkers.js';
 import { CoreCluster } from './cluster.js';
