@@ -1,4 +1,4 @@
-import type { NodeStatus } from '@zkl/consensus';
+import { LEADERSHIP_TRANSFER, type NodeStatus } from '@zkl/consensus';
 import type { ResyncOptions } from './replica/resync.js';
 import { composeServer, type ServerParts } from './compose-server.js';
 import { ServerError } from './base/server-error.js';
@@ -171,7 +171,10 @@ export class ServerRun {
       logger.info({ event: 'serving', role, epoch, leader, address }, 'joined a quorum; serving clients');
       this.#context.onServing();
     } else if (!caughtUp && before.serving && !view.stopping) {
-      logger.warn({ event: 'not_serving', reason: lookingBecause, epoch }, 'lost the quorum; not serving clients');
+      const message = `not serving clients: ${lookingBecause}`;
+      const fields = { event: 'not_serving', reason: lookingBecause, epoch };
+      if (lookingBecause === LEADERSHIP_TRANSFER) logger.info(fields, message);
+      else logger.warn(fields, message);
     }
   }
 }

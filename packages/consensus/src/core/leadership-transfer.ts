@@ -4,6 +4,9 @@ import type { LearnerProgress } from './learner-progress.js';
 import type { ServerId } from './server-id.js';
 import { compareZxid, sameZxid } from './zxid.js';
 
+/** The reason that each server reports for the pause of a transfer. */
+export const LEADERSHIP_TRANSFER = 'a leadership transfer';
+
 interface Transfer {
   /** Undefined if the leader started the transfer itself, because it is not a voter. */
   readonly ticket: number | undefined;

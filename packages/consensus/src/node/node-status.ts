@@ -65,7 +65,7 @@ export interface NodeStatus {
   readonly waitsForDisk?: boolean | undefined;
   /** Whether this leader stays despite its failed disk, because an election would take too long. */
   readonly leadsWithoutDisk?: boolean | undefined;
-  /** Why this server last started a leader election. */
+  /** Why this server last gave up its role or started an election again. */
   readonly lookingBecause: string;
 }
 

@@ -55,7 +55,7 @@ export class StatusReporter {
       peers: core?.peers ?? [],
       snapshotZxid: this.#source.snapshots.newest,
       logBytes: this.#source.logStore.sizeBytes,
-      lookingBecause: core?.lookingBecause ?? 'starting',
+      lookingBecause: core === undefined ? 'starting' : this.#source.isAlive() ? core.lookingBecause : 'stopping',
     });
   }
 

@@ -122,7 +122,7 @@ it('derives one event per election, with its first reason, and one per later joi
     { serverId: 1, roleChanges: [stops(50_000, 'starting'), starts(60_000, 2, 2)] },
     {
       serverId: 2,
-      roleChanges: [starts(0, 1, 1), stops(9_000, 'the leader is silent'), stops(9_100, 'other'), starts(9_250, 2, 2)],
+      roleChanges: [starts(0, 1, 1), stops(9_000, 'the leader is silent'), starts(9_250, 2, 2)],
     },
     {
       serverId: 3,
@@ -142,6 +142,56 @@ it('derives one event per election, with its first reason, and one per later joi
     'Server 2 became the leader: Epoch 2, 250 ms after the leader sent no heartbeats',
     'Server 1 became the leader: Epoch 1',
   ]);
+});
+
+describe('the reason of an election', () => {
+  const DROPPED = 'the leader has stepped down or dropped this server';
+  /** A member that serves under server 3, stops for a reason, and may then serve under server 1. */
+  const member = (serverId: number, reason: string, stopMs: number, startMs?: number) => {
+    const serves = (atMs: number, epoch: number, leaderId: number) =>
+      ({ atMs, epoch, leaderId, serving: true, role: leaderId === serverId ? 'leading' : 'following' }) as RoleChange;
+    const stop = { atMs: stopMs, epoch: 1, reason, serving: false } as RoleChange;
+    return { serverId, roleChanges: [serves(0, 1, 3), stop, ...(startMs ? [serves(startMs, 2, 1)] : [])] };
+  };
+  const overviewOf = (...members: ReturnType<typeof member>[]) => ({
+    members,
+    leaderId: 1,
+    nowMs: 0,
+    memberChanges: [],
+  });
+
+  it.each([
+    ['a leadership transfer', 'a leadership transfer', 'a leadership transfer'],
+    ['the leader is silent', 'the quorum is silent', 'the leader sent no heartbeats'],
+    [DROPPED, 'the quorum is silent', 'the leader lost its quorum'],
+    [DROPPED, 'this server cannot write its log', 'the leader could not write its log'],
+    [DROPPED, 'this server cannot read its log', 'the leader could not read its log'],
+    [DROPPED, 'the links to the quorum are too slow', "the leader's connections were too slow"],
+    [DROPPED, 'the counter of this epoch is used up', 'the last epoch ran out of zxids'],
+  ])('is the same whether the old leader returns or not, for "%s" and "%s"', (ofWinner, ofLeader, expected) => {
+    for (const returnsMs of [undefined, 9_100, 9_300]) {
+      const events = eventsOf(overviewOf(member(1, ofWinner, 9_000, 9_200), member(3, ofLeader, 8_990, returnsMs)));
+      expect(events[0]!.details).toBe(`Epoch 2, 200 ms after ${expected}`);
+    }
+  });
+
+  it('is not that of a winner that had dropped out long before', () => {
+    const [event] = eventsOf(overviewOf(member(1, 'x', 1_000, 9_200), member(2, 'the leader stops', 9_000, 9_300)));
+    expect(event!.details).toBe('Epoch 2, 300 ms after the leader shut down');
+  });
+
+  it('is not that of a member that rejoins right afterwards', () => {
+    const rejoining = member(2, 'x', 100);
+    rejoining.roleChanges.push({ ...rejoining.roleChanges[0]!, atMs: 300 });
+    expect(eventsOf(overviewOf(rejoining)).map(({ details }) => details)).toEqual(['200 ms after x', 'Epoch 1']);
+  });
+
+  it('stays as it was shown when the members that reported it are gone', () => {
+    const [winner, other] = [member(1, DROPPED, 9_000, 9_200), member(2, DROPPED, 9_010, 9_300)];
+    const shown = eventsOf(overviewOf(winner, other, member(3, 'this server cannot write its log', 8_990)));
+    expect(eventsOf(overviewOf(other), shown)).toEqual(shown);
+    expect(eventsOf(overviewOf(other))[0]!.details).toBe('Epoch 2, 290 ms after the leader stepped down');
+  });
 });
 
 it('reports a lost quorum while it lasts and afterwards, and changes of the members', () => {

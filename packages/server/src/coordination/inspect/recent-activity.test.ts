@@ -47,14 +47,25 @@ it('keeps the last 32 role changes, and the member changes that it saw while it 
     list.mockReturnValue(memberListOf([ids]));
     onChange.mock.calls[0]![0]();
   };
+  activity.onStatus({ ...replica.node.status, caughtUp: false });
+  setVoters(1, 5);
   setVoters(1, 2);
   for (let epoch = 0; epoch < 80; epoch++)
     activity.onStatus({ ...replica.node.status, epoch, caughtUp: epoch % 4 > 1 });
   setVoters(1, 3);
   expect(activity.roleChanges.map(({ epoch }) => epoch)).toEqual(Array.from({ length: 32 }, (_, n) => 16 + 2 * n));
-  expect(activity.removedIds).toEqual([2]);
+  expect(activity.removedIds).toEqual([5, 2]);
   expect(activity.memberChanges).toMatchObject([
     { serverId: 2, votes: undefined, added: false },
     { serverId: 3, votes: true, added: true },
   ]);
+
+  // A change that is committed in a short pause is dated by the start of the pause.
+  const atMs = Date.now();
+  activity.onStatus({ ...replica.node.status, epoch: 80, caughtUp: false });
+  vi.advanceTimersByTime(9_999);
+  setVoters(1);
+  vi.advanceTimersByTime(1);
+  setVoters(1, 4);
+  expect(activity.memberChanges.slice(2)).toEqual([{ atMs, epoch: 80, serverId: 3, votes: undefined, added: false }]);
 });

@@ -17,6 +17,11 @@ const KEPT_MAX = 32;
 const SECONDS = 60;
 /** A burst of large writes makes any follower lag for a moment, but not for this long. */
 const LAG_SECONDS = 10;
+/**
+ * A server may learn only from the next leader that a member change is committed, as always when a
+ * leader removes itself. After a longer pause than this, the time of the change is unknown.
+ */
+const PAUSE_MS_MAX = 10_000;
 
 /** This server's recent role changes and write rate, for Overview. Recording it needs no timer. */
 export class RecentActivity {
@@ -24,9 +29,7 @@ export class RecentActivity {
   readonly roleChanges: RoleChange[] = [];
   /** The former members that this server has known since it started. */
   removedIds: number[] = [];
-  /**
-   * Oldest first. The changes that a server catches up with are left out, as their time is unknown.
-   */
+  /** Oldest first, without those that the server caught up with after its start or a long pause. */
   memberChanges: MemberChange[] = [];
   #votes: ReadonlyMap<number, boolean> = new Map();
   readonly #replica: Replica;
@@ -53,11 +56,13 @@ export class RecentActivity {
     const { members, voters } = this.#replica.membership.committedList;
     const [before, after] = [this.#votes, new Map(members.map(({ id }) => [id, voters.flat().includes(id)]))];
     this.#votes = after;
-    if (current?.serving !== true) return;
+    if (current === undefined) return;
+    const hasJustServed = this.roleChanges.length > 1 && Date.now() - current.atMs < PAUSE_MS_MAX;
+    if (!current.serving && !hasJustServed) return;
     const changes = [...new Set([...before.keys(), ...after.keys()])]
       .filter((id) => before.get(id) !== after.get(id))
       .map((id) => ({
-        atMs: Date.now(),
+        atMs: current.serving ? Date.now() : current.atMs,
         epoch: current.epoch,
         serverId: id,
         votes: after.get(id),
