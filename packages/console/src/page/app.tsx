@@ -1,5 +1,6 @@
 import { useEffect, useState } from 'preact/hooks';
 import { clock } from './format.js';
+import { Failures } from './ui/failures.js';
 import { Logo } from './ui/icon.js';
 import { leadership } from './frame/cluster-state.js';
 import { identity, refusal } from './frame/connection.js';
@@ -25,6 +26,7 @@ export function App() {
       <Title page={page.name} />
       <Header pages={pages} current={page} onSignIn={() => setSigningIn(true)} />
       <Banner onSignIn={() => setSigningIn(true)} />
+      <Failures />
       <page.View />
       {isSigningIn && <SignInDialog onClose={() => setSigningIn(false)} />}
     </>

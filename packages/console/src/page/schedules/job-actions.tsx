@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks';
 import { escapeControls } from '../format.js';
 import { client, may } from '../frame/connection.js';
 import { navigate } from '../frame/router.js';
-import { parentOf } from '../paths.js';
+import { nameOf, parentOf } from '../paths.js';
 import { ConfirmDialog } from '../ui/confirm-dialog.js';
 import { jobCommand } from '../value/commands.js';
 import { Time } from './job-facts.js';
@@ -15,7 +15,7 @@ const ACTIONS = {
     verb: 'Cancel run',
     method: 'cancel',
     effect:
-      'The run is cancelled: its signal is aborted, and its time gets no further attempt. This waits until it has ended. Later times run as usual, and Retry repeats this one.',
+      'Cancel this run? That aborts its signal, allows no further attempt for its time, and waits for its end. Later times run as usual, and Retry repeats this one.',
   },
   retry: {
     verb: 'Retry',
@@ -43,7 +43,7 @@ const ACTIONS = {
     verb: 'Remove',
     method: 'remove',
     effect:
-      'The job is deleted with its record, and a run that is due is not made up. Its instances must be stopped first.',
+      'This deletes the job with its record, and a run that is due is not made up. Its instances must be stopped first.',
   },
 } as const;
 
@@ -62,9 +62,13 @@ export function JobActions({ job }: { readonly job: Job }) {
     setScheduledAt(action === 'cancel' ? open?.scheduledAt : undefined);
     setChosen(action);
   };
-  const parent = parentOf(job.path);
+  const [parent, name] = [parentOf(job.path), nameOf(job.path)];
   const perform = async (action: Action): Promise<void> => {
-    await new Schedules(client.value, parent)[ACTIONS[action].method](job.name, scheduledAt && { scheduledAt });
+    const schedules = new Schedules(client.value, parent);
+    if (action === 'cancel') {
+      const { isCancelled, outcome } = await schedules.cancel(name, { scheduledAt });
+      if (!isCancelled) throw new Error(`The run ${outcome} before it could be stopped.`);
+    } else await schedules[ACTIONS[action].method](name);
     if (action === 'remove') navigate('schedules', may('read', parent) ? parent : '/');
   };
   return (
@@ -78,7 +82,7 @@ export function JobActions({ job }: { readonly job: Job }) {
         <ConfirmDialog
           title={`${ACTIONS[chosen].verb}: ${escapeControls(job.name)}`}
           verb={ACTIONS[chosen].verb}
-          command={jobCommand(chosen, job.name, parent === SCHEDULES_PATH ? undefined : parent, scheduledAt)}
+          command={jobCommand(chosen, name, parent === SCHEDULES_PATH ? undefined : parent, scheduledAt)}
           dismissal={chosen === 'cancel' ? 'Close' : undefined}
           isDanger={chosen === 'remove' || chosen === 'cancel'}
           onConfirm={() => perform(chosen)}

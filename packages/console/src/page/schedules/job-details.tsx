@@ -1,6 +1,6 @@
 import { describeInstances } from '@zkl/client-sdk/internal';
 import type { JobRun } from '@zkl/client-sdk/web';
-import { escapeControls } from '../format.js';
+import { escapeControls, escapeLines } from '../format.js';
 import { may } from '../frame/connection.js';
 import { Empty } from '../ui/empty.js';
 import { PathLink } from '../ui/path-link.js';
@@ -20,8 +20,8 @@ export const JobDetails = ({ job }: { readonly job: Job }) => (
       {may('write', job.path) && <JobActions job={job} />}
     </div>
     {job.problems.map(({ kind, message }) => (
-      <p key={kind} class="notice spaced">
-        {escapeControls(message)}
+      <p key={kind} class="notice spaced job-problem">
+        {escapeLines(message)}
       </p>
     ))}
     <dl class="card job-facts">
@@ -97,7 +97,7 @@ const RunRows = ({ job, run }: { readonly job: Job; readonly run: JobRun }) => (
     {run.error !== undefined && (
       <tr>
         <td class="job-error" colSpan={6}>
-          {escapeControls(run.error)}
+          {escapeLines(run.error)}
         </td>
       </tr>
     )}

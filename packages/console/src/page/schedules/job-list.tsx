@@ -1,6 +1,6 @@
 import { lastRunOf } from '@zkl/client-sdk/internal';
 import { useState } from 'preact/hooks';
-import { count, escapeControls, plural } from '../format.js';
+import { count, escapeControls, escapeLines, plural } from '../format.js';
 import { linkTo } from '../frame/links.js';
 import { navigate } from '../frame/router.js';
 import { Empty } from '../ui/empty.js';
@@ -116,7 +116,7 @@ function JobRows({ job }: { readonly job: Job }) {
       {job.problems.map(({ kind, message }) => (
         <tr key={kind}>
           <td class="job-error" colSpan={7}>
-            {escapeControls(message)}
+            {escapeLines(message)}
           </td>
         </tr>
       ))}

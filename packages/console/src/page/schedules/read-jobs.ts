@@ -2,11 +2,20 @@
  * Reads scheduled jobs. Unlike `Schedules.list`, this needs no quorum, and uses the server's clock
  * to decide what is overdue.
  */
-import { isRunningLong, jobStates, listJobs, readJob, RUNNERS, RUNNERS_DATA, statusOf } from '@zkl/client-sdk/internal';
+import {
+  isRunningLong,
+  jobStates,
+  listJobs,
+  readJob,
+  RUNNERS,
+  RUNNERS_DATA,
+  SCHEDULES_PATH,
+  statusOf,
+} from '@zkl/client-sdk/internal';
 import type { Client, JobStatus } from '@zkl/client-sdk/web';
 import { serverNowMs } from '../frame/cluster-state.js';
 import { LOCAL } from '../frame/connection.js';
-import { childOf, nameOf } from '../paths.js';
+import { childOf, nameOf, parentOf } from '../paths.js';
 
 export interface Job extends JobStatus {
   readonly path: string;
@@ -35,7 +44,9 @@ async function jobAt(client: Client, path: string, signal: AbortSignal): Promise
   if (own.kind === 'failed') throw own.error;
   if (queue.kind !== 'node' || queue.node.text() !== RUNNERS_DATA) return undefined;
   const znodes = await readJob(client, path, options);
-  return znodes && toJob(statusOf(nameOf(path), path, znodes, serverNowMs()), path);
+  // As in the list of all jobs, because jobs with different parents may have the same name.
+  const name = parentOf(path) === SCHEDULES_PATH ? nameOf(path) : path;
+  return znodes && toJob(statusOf(name, path, znodes, serverNowMs()), path);
 }
 
 function toJob(status: JobStatus, path: string): Job {

@@ -1,50 +1,28 @@
-import { signal } from '@preact/signals';
 import { Inspector, type SessionInfo } from '@zkl/client-sdk/inspect';
 import { count, duration, escapeControls, hex, messageOf, plural } from '../format.js';
 import { usePolled } from '../frame/activity.js';
 import { client } from '../frame/connection.js';
 import { ConfirmDialog } from '../ui/confirm-dialog.js';
+import { reportFailure } from '../ui/failures.js';
 import { clientLabel } from './client-label.js';
 
 const PATHS_SHOWN_MAX = 8;
-
-/** Failures that occurred after the dialog was closed, by session id. */
-const failures = signal<ReadonlyMap<bigint, string>>(new Map());
-
-function setFailure(sessionId: bigint, message: string | undefined): void {
-  const next = new Map(failures.value);
-  if (message === undefined) next.delete(sessionId);
-  else next.set(sessionId, message);
-  failures.value = next;
-}
 
 /**
  * Resolves when the leader has accepted the request. The call continues in the background until
  * the session is gone, because a new leader must receive the request again.
  */
 function endSession({ sessionId }: SessionInfo): Promise<unknown> {
-  setFailure(sessionId, undefined);
   return new Promise((resolve, reject) => {
     let isAccepted = false;
     const onProgress = (): void => resolve((isAccepted = true));
     new Inspector(client.value)
       .endSession(sessionId, { onProgress, timeoutMs: 30_000 })
-      .then(resolve, (error: Error) => (isAccepted ? setFailure(sessionId, messageOf(error)) : reject(error)));
+      .then(resolve, (error: Error) =>
+        isAccepted ? reportFailure(`Session ${hex(sessionId)} may not have ended: ${messageOf(error)}`) : reject(error),
+      );
   });
 }
-
-export const EndSessionFailures = () => (
-  <>
-    {[...failures.value].map(([sessionId, message]) => (
-      <p key={sessionId} class="notice spaced" role="alert">
-        Session {hex(sessionId)} may not have ended: {message}{' '}
-        <button class="small" onClick={() => setFailure(sessionId, undefined)}>
-          Dismiss
-        </button>
-      </p>
-    ))}
-  </>
-);
 
 export function EndSessionDialog(props: { readonly session: SessionInfo; readonly onClose: () => void }) {
   const { sessionId } = props.session;
@@ -56,17 +34,28 @@ export function EndSessionDialog(props: { readonly session: SessionInfo; readonl
     [sessionId],
   );
   const session = page?.sessions[0] ?? props.session;
-  const { timeoutMs, ephemerals, ephemeralCount } = session;
-  const isZooKeeper = session.client?.protocol === 'zookeeper';
+  const hasEnded = page?.sessions.length === 0;
   return (
     <ConfirmDialog
       title={`End the session of ${clientLabel(session)}`}
       verb="End session"
       command={`zkl sessions end ${hex(sessionId)}`}
+      dismissal={hasEnded ? 'Close' : undefined}
       isDanger
+      isDisabled={hasEnded}
       onConfirm={() => endSession(session)}
       onClose={props.onClose}
     >
+      {hasEnded ? <p role="status">This session has ended meanwhile.</p> : <Effects session={session} />}
+    </ConfirmDialog>
+  );
+}
+
+function Effects({ session }: { readonly session: SessionInfo }) {
+  const { timeoutMs, ephemerals, ephemeralCount } = session;
+  const isZooKeeper = session.client?.protocol === 'zookeeper';
+  return (
+    <>
       <p>
         The leader rejects its heartbeats, so it expires within {duration(timeoutMs + 999)}.{' '}
         {isZooKeeper
@@ -93,6 +82,6 @@ export function EndSessionDialog(props: { readonly session: SessionInfo; readonl
           </ul>
         </>
       )}
-    </ConfirmDialog>
+    </>
   );
 }

@@ -10,8 +10,8 @@ export function parseSessionId(text: string): bigint | undefined {
 }
 
 /**
- * Finds up to `MATCHES_MAX` sessions by id, client name, caller or address. This reads all
- * sessions, so it runs once per search, and the page then polls only the matches.
+ * Finds up to `MATCHES_MAX` sessions by id, client name, caller or address. This may read all
+ * sessions.
  */
 export async function searchSessions(
   source: Pick<Inspector, 'listSessions'>,

@@ -5,7 +5,6 @@ import { linkTo } from '../frame/links.js';
 import { Empty } from '../ui/empty.js';
 import { EntryLink } from '../ui/path-link.js';
 import { clientLabel } from './client-label.js';
-import { EndSessionFailures } from './end-session.js';
 import { SessionTable } from './session-table.js';
 
 export function SessionDetails({ sessionId }: { readonly sessionId: bigint }) {
@@ -27,7 +26,6 @@ export function SessionDetails({ sessionId }: { readonly sessionId: bigint }) {
         </div>
       </div>
       {error !== undefined && <p class="notice spaced">The session could not be read: {messageOf(error)}</p>}
-      <EndSessionFailures />
       {page && !session && <Empty title="This session does not exist">It may have expired or been closed.</Empty>}
       {session && (
         <>

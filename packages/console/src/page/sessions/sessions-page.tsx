@@ -7,13 +7,14 @@ import { route } from '../frame/router.js';
 import { Empty } from '../ui/empty.js';
 import { Pager, usePaging } from '../ui/pager.js';
 import { SearchField } from '../ui/search-field.js';
-import { EndSessionFailures } from './end-session.js';
 import { MATCHES_MAX, parseSessionId, searchSessions } from './search-sessions.js';
 import { SessionDetails } from './session-details.js';
 import { SessionTable } from './session-table.js';
 
 /** The server's maximum, because only the sessions of one page can be grouped by client. */
 const PAGE_SIZE = 500;
+/** A search reads all sessions, so this limits a page to 1,000 of them per second on average. */
+const SEARCH_PAUSE_MS_PER_SESSION = 1;
 
 export function SessionsPage() {
   const sessionId = parseSessionId(route.value.path.slice(1));
@@ -23,12 +24,17 @@ export function SessionsPage() {
 function SessionList() {
   const [text, setText] = useState('');
   const paging = usePaging<string>(text);
-  const search = useMemo<{ ids?: bigint[] }>(() => ({}), [text]);
+  const search = useMemo<{ ids?: bigint[]; atMs: number; total: number }>(() => ({ atMs: 0, total: 0 }), [text]);
   const read = async (client: Client, signal: AbortSignal): Promise<SessionPage> => {
     const inspector = new Inspector(client);
-    if (text !== '') search.ids ??= await searchSessions(inspector, text, signal);
+    if (text !== '' && performance.now() - search.atMs >= search.total * SEARCH_PAUSE_MS_PER_SESSION) {
+      search.ids = await searchSessions(inspector, text, signal);
+      search.atMs = performance.now();
+    }
     const which = search.ids ? { sessionIds: search.ids } : { cursor: paging.cursor };
-    return inspector.listSessions({ ...which, pageSize: PAGE_SIZE, ephemeralsMax: 1, signal });
+    const result = await inspector.listSessions({ ...which, pageSize: PAGE_SIZE, ephemeralsMax: 1, signal });
+    search.total = result.total;
+    return result;
   };
   const { value: page, error } = usePolled(read, 1_000, [text, paging.cursor]);
   // A cursor is valid on one server only, and a proxy may have switched to another.
@@ -45,7 +51,6 @@ function SessionList() {
         <SearchField label="Search client, caller or address" onSearch={setText} />
       </div>
       {error !== undefined && <p class="notice spaced">The sessions could not be read: {messageOf(error)}</p>}
-      <EndSessionFailures />
       {page && page.sessions.length > 0 && <SessionTable sessions={page.sessions} />}
       {page?.sessions.length === 0 && (
         <div class="card">

@@ -1,7 +1,7 @@
 import { ChevronDown } from 'lucide';
 import { useLayoutEffect } from 'preact/hooks';
 import { count, escapeControls } from '../format.js';
-import { parentOf } from '../paths.js';
+import { childOf, parentOf } from '../paths.js';
 import { Icon } from '../ui/icon.js';
 import { draftPaths } from '../value/drafts.js';
 import { TreeFooter } from './tree-footer.js';
@@ -19,10 +19,10 @@ export interface TreeListProps {
   readonly selected: string;
   /** The path that the user is typing, which is scrolled into view instead of the selection. */
   readonly typedPath: string | undefined;
-  readonly isFiltered: boolean;
+  readonly filter: string;
 }
 
-export function TreeList({ model, rows, selected, typedPath, isFiltered }: TreeListProps) {
+export function TreeList({ model, rows, selected, typedPath, filter }: TreeListProps) {
   const list = useRows(rows.count, ROW_PX);
   const visible = list.indexes.map((index) => ({ index, row: rows.at(index)! }));
   const znodes = visible.filter(({ row }) => row.kind === 'znode').map(({ row }) => row.path);
@@ -30,7 +30,9 @@ export function TreeList({ model, rows, selected, typedPath, isFiltered }: TreeL
   useScrollAnchor(rows, list, selected);
   const scrollTo = useScrollToPath(model, rows, list);
   const { cursor, toggle, activate, onKeyDown } = useTreeCursor({ model, rows, list, stats, selected, scrollTo });
-  useLayoutEffect(() => scrollTo(typedPath ?? (isFiltered ? undefined : selected)), [typedPath, isFiltered]);
+  // A filter sees only listed names, so it lists the children of the selected znode.
+  const sought = typedPath ?? (filter === '' ? undefined : childOf(selected, ''));
+  useLayoutEffect(() => scrollTo(sought ?? selected), [sought, filter]);
   const drafts = draftPaths.value;
   const cursorIndex = rows.indexOf(cursor);
   const collapse = (path: string): void => {
@@ -43,7 +45,7 @@ export function TreeList({ model, rows, selected, typedPath, isFiltered }: TreeL
     <>
       {top?.kind === 'znode' && top.depth > 0 && top.position > 0 && <ParentBar row={top} onCollapse={collapse} />}
       {rows.count === 0 && !isLoading && (
-        <p class="no-rows">{isFiltered ? 'No listed name contains this text.' : 'The tree is empty.'}</p>
+        <p class="no-rows">{filter !== '' ? 'No listed name contains this text.' : 'The tree is empty.'}</p>
       )}
       <div
         ref={list.scroller}

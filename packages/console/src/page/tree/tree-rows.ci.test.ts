@@ -27,7 +27,10 @@ describe('TreeRows', () => {
         const listings = new Map(entries.map(([parent, names]) => [parent, listing(names.toSorted())]));
         const walk = (parent: string): string[] =>
           (listings.get(parent)?.range.names ?? [])
-            .filter((child) => child.toLowerCase().includes(filter) || listings.has(childOf(parent, child)))
+            .filter(
+              (child) =>
+                child.toLowerCase().includes(filter) || listings.get(childOf(parent, child))?.range.names.length,
+            )
             .flatMap((child) => [childOf(parent, child), ...walk(childOf(parent, child))]);
         const rows = new TreeRows(['/'], listings, filter);
         expect(keysOf(rows)).toEqual(walk('/'));

@@ -70,7 +70,8 @@ export class TreeRows {
   /**
    * @param roots - The top znodes. `/` has no row: its children are the top rows.
    * @param listings - The expanded znodes, by path.
-   * @param filter - Hides collapsed znodes whose name does not contain it, ignoring case.
+   * @param filter - Hides znodes whose name does not contain it, ignoring case, unless they have
+   *   listed children.
    */
   constructor(roots: readonly string[], listings: ReadonlyMap<string, Listing>, filter = '') {
     this.#listings = listings;
@@ -130,7 +131,8 @@ export class TreeRows {
       .filter((path) => path !== '/' && parentOf(path) === parent)
       .map(nameOf)
       .sort();
-    const names = filterNames(range.names, this.#filter, expanded);
+    const parents = expanded.filter((name) => this.#listings.get(childOf(parent, name))!.range.names.length > 0);
+    const names = filterNames(range.names, this.#filter, parents);
     let start = 0;
     const addRunUntil = (end: number): void => {
       if (end > start) this.#runs.push({ firstRow: this.#count, parent, names, start, end, depth });

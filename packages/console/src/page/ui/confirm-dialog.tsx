@@ -2,6 +2,7 @@ import { Terminal } from 'lucide';
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { escapeControls, messageOf } from '../format.js';
+import { reportFailure } from './failures.js';
 import { Icon } from './icon.js';
 
 export interface ConfirmDialogProps {
@@ -15,7 +16,7 @@ export interface ConfirmDialogProps {
   readonly isDanger?: boolean | undefined;
   readonly isWide?: boolean | undefined;
   readonly isDisabled?: boolean | undefined;
-  /** The dialog closes if this resolves, and shows the error if it rejects. */
+  /** The dialog closes if this resolves. It shows an error, or the page does if it is closed. */
   readonly onConfirm: (form: FormData) => Promise<unknown>;
   /** Must unmount the dialog. */
   readonly onClose: () => void;
@@ -34,9 +35,10 @@ export function ConfirmDialog(props: ConfirmDialogProps) {
     event.preventDefault();
     if (state.isBusy) return;
     setState({ isBusy: true });
-    props
-      .onConfirm(new FormData(event.target as HTMLFormElement))
-      .then(close, (error) => setState({ problem: messageOf(error) }));
+    props.onConfirm(new FormData(event.target as HTMLFormElement)).then(close, (error) => {
+      if (dialog.current?.open) setState({ problem: messageOf(error) });
+      else reportFailure(`${title}: ${messageOf(error)}`);
+    });
   };
   return (
     <dialog ref={dialog} class={props.isWide ? 'wide' : ''} onClose={onClose} aria-label={title}>

@@ -1,0 +1,26 @@
+/** The failures of actions whose dialog was closed. Each is shown on every page until dismissed. */
+import { signal } from '@preact/signals';
+import { client } from '../frame/connection.js';
+
+const failures = signal<readonly string[]>([]);
+// The next caller may have no right to know them.
+client.subscribe(() => (failures.value = []));
+
+const without = (message: string): string[] => failures.value.filter((other) => other !== message);
+
+export function reportFailure(message: string): void {
+  failures.value = [...without(message), message];
+}
+
+export const Failures = () => (
+  <>
+    {failures.value.map((message) => (
+      <p key={message} class="notice failure" role="alert">
+        <span>{message}</span>
+        <button class="small" onClick={() => (failures.value = without(message))}>
+          Dismiss
+        </button>
+      </p>
+    ))}
+  </>
+);
