@@ -1,6 +1,15 @@
 import { rejected, type Failure } from './failure.js';
 
-/** The error for a read that cannot wait until this server has znodes again. */
+/**
+ * The error for a read that cannot wait until this server has znodes again. While a snapshot loads:
+ *
+ * - Heartbeats, status, metrics and backups need no znode, and are unaffected.
+ * - Unary reads, a session's reads and resets of watches wait, and get this error at a deadline.
+ * - A stream without a session gets it at its hello or next read, so that its client moves on.
+ * - ZooKeeper connections are closed, and refused until the server has caught up.
+ * - If the server is elected, it makes writes retry, and neither confirms heartbeats nor expires
+ *   sessions.
+ */
 export const LOADING: Failure = rejected('NOT_SYNCED', {
   message: 'This server is loading a snapshot from the leader. Retry in a moment, or try another server.',
 });

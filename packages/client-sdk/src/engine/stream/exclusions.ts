@@ -6,6 +6,8 @@
  * An exclusion is unordered and reports nothing as answered, so the cluster also accepts it for an
  * id that it does not know, on any stream, and any number of times. It has no caller, and is sent
  * only for a write that must follow it, so it never keeps a read from working without a quorum.
+ *
+ * Without a stream, a handover is lost if the request with its exclusion gets no response.
  */
 import type { ErrorResult, RefusedReply, Reply } from '@zkl/wire';
 import { backgroundTimeout } from '../../base/process-hold.js';

@@ -16,6 +16,7 @@ export interface AcquireTerms {
   readonly id: string;
   readonly ttlMs: number;
   readonly waitMs: number;
+  /** Off by default, or callers would time out behind each other's abandoned entries. */
   readonly keepPlace: boolean;
   readonly data: Uint8Array;
 }

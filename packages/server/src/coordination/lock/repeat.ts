@@ -21,7 +21,10 @@ export function entryPrefixOf(path: string, caller: string): string {
   return hash.replace(/^(.{8})(.{4})(.{3})(.{4})(.{12}).*/, `_c_$1-$2-8$3-$4-$5-${LOCK_ENTRY_PREFIX}`);
 }
 
-/** Whether this request could have created the entry. A caller that is not known matches any. */
+/**
+ * Whether this request could have created the entry. A caller that is not known matches any. The id
+ * alone is not enough: two workers that use their job's name as the id would both hold the lock.
+ */
 export function isRepeat(
   request: { readonly prefix: string; readonly data: Uint8Array },
   entry: { readonly name: string; readonly data: Uint8Array | null },

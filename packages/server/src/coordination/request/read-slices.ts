@@ -5,6 +5,9 @@ const SLICE_MS = 10;
  * Keeps the reads of all connections and protocols from blocking heartbeats and writes. Once they
  * have taken a time slice, further ones wait for later iterations, and their owners take turns.
  * All reads wait while a snapshot is loaded in place of the znodes.
+ *
+ * Some work is never divided, and can extend a slice: encoding one response of at most 5 MiB, one
+ * page of children, and a count inside a multi-read.
  */
 export class ReadSlices {
   readonly isLoading: () => boolean;

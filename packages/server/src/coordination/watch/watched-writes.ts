@@ -36,6 +36,8 @@ const SENT_BYTES_FACTOR = 128;
  *
  * The response waits, and not the proposal, because only the applied write shows who watches it.
  * That also slows a unary caller, and a writer on another server, whose window stays full.
+ * Other servers hold no response: they cannot slow down all writers, so one of their passes can
+ * outlast every deadline.
  *
  * In each pass of the queue, a client's first events are free, so that a lock or a flag does not
  * wait even if everybody watches it.
