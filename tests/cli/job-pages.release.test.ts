@@ -66,23 +66,6 @@ test.each([
   expect(await project.follow(await readPage(`docs/${name}.md`))).not.toBe('');
 });
 
-test.skipIf(postgresBin === undefined)("the tenants' jobs of docs/scheduled-jobs.md follow their table", async () => {
-  await using cleanup = new Cleanup();
-  const page = await readPage('docs/scheduled-jobs.md');
-  const table = /table `(tenants .*?)`/.exec(page)![1]!;
-  const rows = "('acme', '* * * * * *', NULL), ('beta', '0 3 29 2 *', 'Asia/Tokyo')";
-  const db = await openDatabase(cleanup, `CREATE TABLE ${table}; INSERT INTO tenants VALUES ${rows}`);
-  const [project, { endpoints }] = [await Project.create(cleanup), await startCluster(cleanup, 1)];
-  await project.linkPackages();
-  const program = blocksOf(page).find(({ text }) => text.startsWith('// tenant-jobs.mts'))!;
-  const edits = `await saveSchedule('beta', '* * * * * *', 'UTC');
-    await saveSchedule('beta', '0 25 * * *', 'UTC').catch((error) => console.log('refused with', error.code));`;
-  await project.save('tenant-jobs.mts', program.text + edits);
-  const database = `PGHOST=${db.options.host} PGPORT=5432 PGUSER=postgres PGDATABASE=postgres`;
-  const service = project.start(`${database} ZKL_ENDPOINTS=${endpoints.join()} node tenant-jobs.mts`);
-  for (const text of ['report for acme', 'refused with BAD_ARGUMENTS', 'report for beta']) await service.printed(text);
-});
-
 test.skipIf(postgresBin === undefined)('the SQL of docs/locks.md refuses a holder that was paused', async () => {
   await using cleanup = new Cleanup();
   const { endpoints } = await startCluster(cleanup, 1);

@@ -1,0 +1,103 @@
+// Runs the manual's programs that use `withPermit` in several processes, against a fake API.
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { scheduleEach, Schedules } from '@zkl/client-sdk';
+import { describe, expect, test } from 'vitest';
+import { blocksOf, Project, readPage } from '../cli/follow-page.js';
+import { Cleanup } from '../support/cleanup.js';
+import { startCluster } from '../support/cluster.js';
+import { openDatabase, postgresBin } from '../support/postgres.js';
+import { until } from '../support/until.js';
+
+const INSTANCES = ['a', 'b', 'c'];
+
+/**
+ * Serves `/INSTANCE/NAME`. It completes no call until `limit` have overlapped, and then takes long
+ * enough for a call beyond the limit to show.
+ */
+async function startApi(cleanup: Cleanup, limit: number) {
+  const seen = { peak: 0, instances: new Set<string>(), names: new Set<string>() };
+  let running = 0;
+  const server = createServer((request, response) => {
+    const [, instance, name] = request.url!.split('/');
+    seen.instances.add(instance!);
+    seen.names.add(name!);
+    seen.peak = Math.max(seen.peak, (running += 1));
+    if (request.method === 'GET') response.flushHeaders();
+    const end = () => ((running -= 1), response.end());
+    void until(() => seen.peak >= limit)
+      .then(() => sleep(200))
+      .then(end, end);
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  cleanup.add(() => (server.close(), server.closeAllConnections()));
+  return { seen, url: `http://127.0.0.1:${(server.address() as AddressInfo).port}` };
+}
+
+/** Saves the program `file` of a page, followed by `more`. */
+async function setUp(cleanup: Cleanup, page: string, file: string, more = '') {
+  const [project, cluster] = [await Project.create(cleanup), await startCluster(cleanup, 1)];
+  await project.linkPackages();
+  await project.save(file, blocksOf(page).find(({ text }) => text.startsWith(`// ${file}\n`))!.text + more);
+  await project.run(`export ZKL_ENDPOINTS=${cluster.endpoints.join()}`);
+  return { project, cluster };
+}
+
+test('three instances with 20 callers each make five calls to the partner at a time', async () => {
+  await using cleanup = new Cleanup();
+  const callers = `
+    import { createClient } from '@zkl/client-sdk';
+    const client = createClient();
+    await Promise.all(Array.from({ length: 20 }, async () => {
+      for (let call = 0; call < 100; call++) await callPartner(client, process.argv[2] + '/' + call);
+    }));`;
+  const { project } = await setUp(cleanup, await readPage('docs/recipes.md'), 'partner.mts', callers);
+  const { seen, url } = await startApi(cleanup, 5);
+  for (const instance of INSTANCES) project.start(`node partner.mts ${url}/${instance}`);
+  await until('several rounds of calls', () => seen.instances.size === 3 && seen.names.size >= 3);
+  expect(seen.peak).toBe(5);
+});
+
+describe.skipIf(postgresBin === undefined)("the tenants' jobs", () => {
+  async function setUpTenants(cleanup: Cleanup, rows: string, more?: string) {
+    const page = await readPage('docs/scheduled-jobs.md');
+    const table = /table `(tenants .*?)`/.exec(page)![1]!;
+    const db = await openDatabase(cleanup, `CREATE TABLE ${table}; INSERT INTO tenants VALUES ${rows}`);
+    const { project, cluster } = await setUp(cleanup, page, 'tenant-jobs.mts', more);
+    const database = `PGHOST=${db.options.host} PGPORT=5432 PGUSER=postgres PGDATABASE=postgres`;
+    return { cluster, start: (url: string) => project.start(`${database} REPORT_URL=${url} node tenant-jobs.mts`) };
+  }
+
+  test('follow their table', async () => {
+    await using cleanup = new Cleanup();
+    const rows = "('acme', '* * * * * *', NULL), ('beta', '0 3 29 2 *', 'Asia/Tokyo')";
+    const edits = `await saveSchedule('beta', '* * * * * *', 'UTC');
+      await saveSchedule('beta', '0 25 * * *', 'UTC').catch((error) => console.log('refused with', error.code));`;
+    const { start } = await setUpTenants(cleanup, rows, edits);
+    const { seen, url } = await startApi(cleanup, 1);
+    await start(`${url}/a`).printed('refused with BAD_ARGUMENTS');
+    await until('both reports', () => seen.names.has('acme') && seen.names.has('beta'));
+  });
+
+  test('run ten at a time across three instances, although all are due after downtime', async () => {
+    await using cleanup = new Cleanup();
+    const tenants = Array.from({ length: 200 }, (_, at) => ({ name: `tenant-${at}`, cron: '*/5 * * * * *' }));
+    const rows = tenants.map(({ name, cron }) => `('${name}', '${cron}', NULL)`).join();
+    const { cluster, start } = await setUpTenants(cleanup, rows);
+    const schedules = new Schedules(cluster.client());
+    {
+      await using earlierInstance = cluster.client();
+      scheduleEach(earlierInstance, 'tenants', {}, () => undefined).set(tenants);
+      await until('all jobs', async () => (await schedules.list()).length === tenants.length);
+    }
+    const nextTimeMs = Math.ceil(Date.now() / 5_000) * 5_000;
+    await until('a time that no instance runs', () => Date.now() > nextTimeMs);
+
+    const { seen, url } = await startApi(cleanup, 10);
+    for (const instance of INSTANCES) start(`${url}/${instance}`);
+    await until('all reports', () => seen.names.size === tenants.length && seen.instances.size === 3);
+    expect(seen.peak).toBe(10);
+  });
+});
