@@ -1,6 +1,8 @@
 import { acquireLease, releaseLease } from '@zkl/client-sdk';
 import { Inspector } from '@zkl/client-sdk/inspect';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
+import { Semaphore } from '@zkl/client-sdk/recipes/semaphore';
+import { SEMAPHORE_ENTRY_DATA } from '@zkl/wire/internal';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { startCluster, type Cluster } from '../support/cluster.js';
@@ -73,4 +75,29 @@ test('`locks` calls a lease a lease, and keeps its fields in JSON', async () => 
   expect(stdout).toContain('"silent":false');
   expect(stdout).not.toContain('isLease');
   if (held.acquired) await releaseLease(client, held.lease);
+});
+
+test.for([
+  ['with its data', SEMAPHORE_ENTRY_DATA],
+  ['without data, as 0.13 creates it', null],
+] as const)('`locks` shows a semaphore as one thing, with a stopped waiter %s', async ([, data]) => {
+  const path = `/partner-${data?.length ?? 0}`;
+  await using ann = await open('ann', 120_000);
+  await using bob = await open('bob', 120_000);
+  const permit = await new Semaphore(ann, path, 1).acquire();
+  await bob.create(`${path}/queue/lock-`, data, { mode: 'ephemeralSequential' });
+  const listed = async () => (await run('locks', path, '--json')).json();
+  const waiters = [{ mode: 'permit', client: { name: 'bob' } }];
+  await expect.poll(listed).toMatchObject([{ path, holders: [{ client: { name: 'ann' } }], waiters }, { locks: 1 }]);
+
+  await permit.release();
+  if (data !== null) await ann.delete(`${path}/permits`);
+  expect(await listed()).toMatchObject([{ path, holders: [], holderCount: 0, waiters, waiterCount: 1 }, { locks: 1 }]);
+  const { stdout } = await run('locks', path);
+  expect(stdout).toMatch(new RegExp(`${path} .* waiter .* permit .* bob `));
+  expect(stdout).not.toMatch(/queue\b| holder |semaphore/);
+  for (const target of [path, `${path}/queue`]) {
+    const { code, stderr } = await run('rm', '-r', target);
+    expect([code, stderr]).toEqual([1, expect.stringContaining(`the lock ${path} has a waiter`)]);
+  }
 });

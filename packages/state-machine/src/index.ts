@@ -49,4 +49,5 @@ export {
 } from '@zkl/wire';
 export { LockIndex } from './locks/lock-index.js';
 export type { LockEntry } from './locks/lock-queue.js';
-export { isElection } from './locks/lock-names.js';
+export { PERMIT_WAITER_KIND } from './locks/lock-kinds.js';
+export { isElection, matchesFilter } from './locks/lock-names.js';

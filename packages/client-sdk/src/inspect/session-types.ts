@@ -92,7 +92,7 @@ export interface LockEntry {
 /** A lock, a read-write lock, a semaphore or a leader election that has a holder or a waiter. */
 export interface LockInfo {
   readonly path: string;
-  /** The first `entriesMax` holders. */
+  /** The first `entriesMax` holders. A semaphore may have none. */
   readonly holders: readonly LockEntry[];
   /** The first `entriesMax` waiters, in the order in which they will acquire the lock. */
   readonly waiters: readonly LockEntry[];
@@ -111,7 +111,7 @@ export interface LockInfo {
 export interface ListLocksOptions extends CallOptions {
   /** Only locks that have waiters. Every lock of a deadlock has one. Default: false. */
   readonly contended?: boolean | undefined;
-  /** Only locks whose path contains this text. Default: all. */
+  /** Only locks whose path contains this text, ignoring case. Default: all. */
   readonly contains?: string | undefined;
   /** 1 to 200. Default: 50. */
   readonly pageSize?: number | undefined;

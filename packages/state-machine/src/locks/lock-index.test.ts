@@ -1,3 +1,4 @@
+import { SEMAPHORE_ENTRY_DATA } from '@zkl/wire/internal';
 import { describe, expect, it } from 'vitest';
 import { ChangeHistory } from '../history/change-history.js';
 import { Feeder } from '../testing/blocks.js';
@@ -11,9 +12,9 @@ function setUp(changesMax = 100_000, weightMax?: number) {
   const feeder = new Feeder({ history });
   const index = new LockIndex(feeder.machine, history, weightMax);
   const owner = feeder.open();
-  const add = (path: string, session = owner): void => {
+  const add = (path: string, session = owner, text = ''): void => {
     for (let end = path.indexOf('/', 1); end > 0; end = path.indexOf('/', end + 1)) feeder.create(path.slice(0, end));
-    expect(feeder.make(path, 'ephemeral', session).kind).toBe('created');
+    expect(feeder.make(path, 'ephemeral', session, { data: new TextEncoder().encode(text) }).kind).toBe('created');
   };
   const catchUp = (): 'ready' | 'tooLarge' => {
     for (;;) {
@@ -77,6 +78,86 @@ it('the lock index joins a kazoo semaphore with its queue, unless the caller may
   add(`/pool/${KAZOO}`);
   expect(brief()).toEqual(['/pool: permit < permit']);
   expect(brief({ path: '/pool', mayRead: () => false })).toEqual(['/pool: permit <']);
+});
+
+describe.each(['scanned', 'replayed'])('a semaphore that the index has %s', (how) => {
+  function setUpSemaphore() {
+    const all = setUp();
+    if (how === 'replayed') all.brief();
+    const wait = (number: number) => all.add(numbered('/s/queue/lock-', number), all.owner, SEMAPHORE_ENTRY_DATA);
+    return { ...all, wait };
+  }
+
+  it('has only waiters while no permit is held', () => {
+    const { add, wait, brief, list } = setUpSemaphore();
+    wait(1);
+    expect(brief({ contended: true })).toEqual(['/s: < permit']);
+    add(numbered('/s/queue/lock-', 0));
+    expect(list({ entriesMax: 1 }).locks).toMatchObject([
+      { path: '/s', holders: [], holderCount: 0, waiters: [{ sequence: 0 }], waiterCount: 2 },
+    ]);
+  });
+
+  it('is recognized by the empty container of its permits, if its waiters have no data', () => {
+    const { add, brief, feeder } = setUpSemaphore();
+    add(numbered('/s/queue/lock-', 0));
+    feeder.make('/s/permits', 'container');
+    add(numbered('/s/permits/permit-', 0));
+    expect(brief()).toEqual(['/s: permit < permit']);
+    feeder.delete(numbered('/s/permits/permit-', 0));
+    expect(brief()).toEqual(['/s: < permit']);
+  });
+
+  it('is listed whole from either of its znodes, as far as the caller may read it', () => {
+    const { add, wait, brief } = setUpSemaphore();
+    add(numbered('/s/permits/permit-', 0));
+    wait(0);
+    for (const path of ['/', '/s', '/s/permits', '/s/queue']) expect(brief({ path })).toEqual(['/s: permit < permit']);
+    expect(brief({ path: '/s/queue', mayRead: (path) => path === '/s/queue' })).toEqual(['/s: < permit']);
+  });
+
+  it('is filtered by its own path', () => {
+    const { add, wait, brief } = setUpSemaphore();
+    wait(0);
+    expect(brief({ contains: 'queue' })).toEqual([]);
+    add(numbered('/s/permits/permit-', 0));
+    for (const contains of ['queue', 'permits']) expect(brief({ contains })).toEqual([]);
+    expect(brief({ contains: '/s' })).toEqual(['/s: permit < permit']);
+  });
+
+  it('is on exactly one page, also if its first permit is taken between two pages', () => {
+    const { add, wait, brief, list } = setUpSemaphore();
+    for (const lock of ['/a', '/z']) add(numbered(`${lock}/lock-`, 0));
+    wait(0);
+    const { next: cursor } = list({ locksMax: 1 });
+    add(numbered('/s/permits/permit-', 0));
+    expect(brief({ cursor })).toEqual(['/s: permit < permit', '/z: exclusive <']);
+    expect(brief({ cursor: list({ locksMax: 2 }).next })).toEqual(['/z: exclusive <']);
+  });
+});
+
+it("the lock index lists the queue of kazoo's semaphore as waiters while no permit is held", () => {
+  const { add, brief } = setUp();
+  add(numbered(`/pool-__lock__/${KAZOO}__lock__`, 0));
+  expect(brief()).toEqual(['/pool: < permit']);
+});
+
+it('the lock index takes no lock for a semaphore because of its name or data alone', () => {
+  const { add, brief, feeder, owner } = setUp();
+  for (const parent of ['/a', '/b', '/c']) add(numbered(`${parent}/queue/lock-`, 0), owner, 'worker-17');
+  feeder.create('/b/permits');
+  feeder.make('/c/permits', 'container');
+  add(numbered('/c/permits/lock-', 0));
+  add(numbered('/d/lock-', 0), owner, SEMAPHORE_ENTRY_DATA);
+  add(numbered('/e/queue/takers/lock-', 0));
+  const paths = ['/a/queue', '/b/queue', '/c/permits', '/c/queue', '/d', '/e/queue/takers'];
+  expect(brief()).toEqual(paths.map((path) => `${path}: exclusive <`));
+});
+
+it('the filter of the lock index ignores case', () => {
+  const { add, brief } = setUp();
+  for (const lock of ['/Billing', '/shop']) add(numbered(`${lock}/lock-`, 0));
+  expect(brief({ contains: 'bILL' })).toEqual(['/Billing: exclusive <']);
 });
 
 it('the lock index ignores znodes that are not lock entries', () => {

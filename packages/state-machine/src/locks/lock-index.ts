@@ -4,7 +4,7 @@ import type { ChangeHistory } from '../history/change-history.js';
 import { ChangeView } from '../history/change-view.js';
 import type { ZnodeStateMachine } from '../znode-state-machine.js';
 import { conflictsAmong, UNKNOWN_KIND } from './lock-kinds.js';
-import { classify, isJobQueue, SEMAPHORE_LAYOUTS } from './lock-names.js';
+import { classify, isJobQueue, matchesFilter, semaphoreOf, type SemaphorePaths } from './lock-names.js';
 import { LockQueue, type LockEntry } from './lock-queue.js';
 
 /** Which locks {@link LockIndex.list} returns. */
@@ -18,7 +18,7 @@ export interface LockQuery {
   readonly locksMax: number;
   /** The number of holders, and of waiters, that are listed for each lock. */
   readonly entriesMax: number;
-  /** Whether the caller may read a semaphore's queue, which may lie outside of `path`. */
+  /** Whether the caller may read the part of a semaphore that lies outside of `path`. */
   readonly mayRead: (path: string) => boolean;
 }
 
@@ -58,7 +58,7 @@ const OVERSIZE_FACTOR = 1.25;
  * idempotent, so the scan need not see one consistent state.
  */
 export class LockIndex {
-  readonly #state: Pick<ZnodeStateMachine, 'scanEphemerals' | 'exists' | 'get' | 'children'>;
+  readonly #state: Pick<ZnodeStateMachine, 'scanEphemerals' | 'exists' | 'get' | 'children' | 'expiryOf'>;
   readonly #history: ChangeHistory;
   readonly #weightMax: number;
   readonly #view = new ChangeView();
@@ -72,7 +72,7 @@ export class LockIndex {
   #scanCursor: number | undefined;
 
   constructor(
-    state: Pick<ZnodeStateMachine, 'scanEphemerals' | 'exists' | 'get' | 'children'>,
+    state: Pick<ZnodeStateMachine, 'scanEphemerals' | 'exists' | 'get' | 'children' | 'expiryOf'>,
     history: ChangeHistory,
     weightMax = WEIGHT_MAX,
   ) {
@@ -108,9 +108,18 @@ export class LockIndex {
     let examined = 0;
     for (let at = start; this.#sorted[at]?.key.startsWith(prefix) === true; at++) {
       const queue = this.#sorted[at]!;
+      const semaphore = semaphoreOf(this.#state, queue, this.#hasPermits);
+      // A semaphore is listed with its permits. A cursor names its queue if it had none before.
+      const isListedWithPermits =
+        queue.path === semaphore?.queue &&
+        queue.key !== query.cursor &&
+        keyOf(semaphore.permits).startsWith(prefix) &&
+        this.#hasPermits(semaphore.permits);
+      if (isListedWithPermits) continue;
       examined += weightOf(queue.key);
       if (examined > PAGE_WEIGHT_MAX) return { locks, next: queue.key };
-      const lock = queue.key.includes(query.contains) ? this.#describe(queue, prefix, query) : undefined;
+      if (!matchesFilter((semaphore ?? queue).path, query.contains)) continue;
+      const lock = semaphore ? this.#describeSemaphore(semaphore, prefix, query) : this.#describe(queue, prefix, query);
       if (lock === undefined) continue;
       entries += lock.holders.length + lock.waiters.length;
       if (locks.length === query.locksMax || (entries > PAGE_ENTRIES_MAX && locks.length > 0))
@@ -121,19 +130,12 @@ export class LockIndex {
   }
 
   #describe(queue: LockQueue, prefix: string, query: LockQuery): LockAnswer | undefined {
-    if (queue.hasPermits) return this.#describeSemaphore(queue, query);
     const { holderCount } = queue;
     const waiterCount = queue.entries.size - holderCount;
     if (query.contended && waiterCount === 0) return undefined;
     const { path, sorted } = queue;
     // The instances of a healthy job queue forever, and many jobs would crowd out the real locks.
     if (queue.key !== prefix && isJobQueue(this.#state, path)) return undefined;
-    for (const layout of SEMAPHORE_LAYOUTS) {
-      const permits =
-        path.endsWith(layout.queue) && this.#queues.get(keyOf(path.slice(0, -layout.queue.length) + layout.permits));
-      // This is the queue of a semaphore, and is listed with its permits.
-      if (permits && permits.hasPermits && permits.key.startsWith(prefix)) return undefined;
-    }
     const holders = sorted.slice(0, Math.min(holderCount, query.entriesMax));
     return {
       path,
@@ -145,23 +147,25 @@ export class LockIndex {
     };
   }
 
-  #describeSemaphore(permits: LockQueue, { contended, entriesMax, mayRead }: LockQuery): LockAnswer | undefined {
-    const layout = SEMAPHORE_LAYOUTS.find((one) => permits.path.endsWith(one.permits))!;
-    const base = permits.path.slice(0, permits.path.length - layout.permits.length);
-    const queue = this.#queues.get(keyOf(base + layout.queue));
-    const waiting = queue !== undefined && mayRead(queue.path) ? queue.sorted : [];
+  #describeSemaphore(semaphore: SemaphorePaths, prefix: string, query: LockQuery): LockAnswer | undefined {
+    const { contended, entriesMax, mayRead } = query;
+    const entriesAt = (path: string): readonly LockEntry[] =>
+      (keyOf(path).startsWith(prefix) || mayRead(path) ? this.#queues.get(keyOf(path))?.sorted : undefined) ?? [];
+    const waiting = entriesAt(semaphore.queue);
     if (contended && waiting.length === 0) return undefined;
+    const permits = this.#hasPermits(semaphore.permits) ? entriesAt(semaphore.permits) : [];
     // Curator's first waiter creates its lease in advance, and then waits until it is valid.
-    const newest = permits.sorted.at(-1)!;
+    const newest = permits.at(-1);
     const isEarly =
-      layout.permits === '/leases' &&
+      newest !== undefined &&
+      /lease-\d+$/.test(newest.path) &&
       waiting[0] !== undefined &&
       compareZxids(waiting[0].session, newest.session) === 0 &&
       compareZxids(newest.czxid, waiting[0].czxid) > 0;
-    const holderCount = permits.entries.size - (isEarly ? 1 : 0);
+    const holderCount = permits.length - (isEarly ? 1 : 0);
     return {
-      path: base || '/',
-      holders: permits.sorted.slice(0, Math.min(holderCount, entriesMax)),
+      path: semaphore.path,
+      holders: permits.slice(0, Math.min(holderCount, entriesMax)),
       waiters: waiting.slice(0, entriesMax).map((entry) => ({ ...entry, mode: 'permit' })),
       holderCount,
       waiterCount: waiting.length,
@@ -202,7 +206,7 @@ export class LockIndex {
 
   #add(path: string, { ephemeralOwner: session, czxid, ctimeMs }: Stat): void {
     const key = path.slice(0, path.lastIndexOf('/') + 1);
-    const found = classify(key.slice(0, -1), path.slice(key.length), this.#exists);
+    const found = classify(this.#state, key.slice(0, -1), path.slice(key.length));
     if (found === undefined) return;
     const existing = this.#queues.get(key);
     if (found.kind === UNKNOWN_KIND && !(existing && this.#blocksLaterEntries(existing, found.sequence))) return;
@@ -220,7 +224,7 @@ export class LockIndex {
     const page = this.#state.children(path, { startAfter: '', limit: SIBLINGS_MAX, withStat: true });
     for (const { name, stat } of page.kind === 'error' ? [] : page.children) {
       const isEphemeral = stat!.ephemeralOwner.counter !== 0;
-      if (isEphemeral && classify(path, name, this.#exists)?.kind === UNKNOWN_KIND) this.#add(key + name, stat!);
+      if (isEphemeral && classify(this.#state, path, name)?.kind === UNKNOWN_KIND) this.#add(key + name, stat!);
     }
   }
 
@@ -242,10 +246,7 @@ export class LockIndex {
     this.#sorted.splice(this.#firstFrom(queue.key), 1);
   }
 
-  readonly #exists = (path: string): boolean => {
-    const answer = this.#state.exists(path);
-    return answer.kind === 'exists' && answer.stat !== undefined;
-  };
+  readonly #hasPermits = (path: string): boolean => this.#queues.get(keyOf(path))?.hasPermits === true;
 }
 
 /**

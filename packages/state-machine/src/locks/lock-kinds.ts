@@ -16,6 +16,8 @@ export interface LockKind {
 /** An entry of no known recipe. Such entries alone are not taken for a lock. */
 export const UNKNOWN_KIND: LockKind = { name: 'unknown recipe', mode: 'exclusive', family: 'unknown' };
 export const PERMIT_KIND: LockKind = { name: 'semaphore', mode: 'permit', family: 'semaphore' };
+/** An entry of the SDK that says with its data that it waits for a permit. */
+export const PERMIT_WAITER_KIND: LockKind = { name: 'semaphore queue', mode: 'exclusive', family: 'semaphore' };
 
 const curator = (name: string): RegExp => new RegExp(`^(?:_c_[\\da-f-]{37})?${name}$`);
 

@@ -1,35 +1,71 @@
-import { lockEntryOf } from '@zkl/wire/internal';
+import type { Stat } from '@zkl/wire';
+import { lockEntryOf, SEMAPHORE_ENTRY_DATA } from '@zkl/wire/internal';
 import { isAssignment, WORKERS } from '../assignment-mark.js';
 import { ELECTION_MARK } from '../election-mark.js';
 import type { ExistsAnswer, NodeAnswer, ReadError } from '../reads.js';
-import { kindOfPrefix, PERMIT_KIND, type LockKind } from './lock-kinds.js';
+import { kindOfPrefix, PERMIT_KIND, PERMIT_WAITER_KIND, type LockKind } from './lock-kinds.js';
+import type { LockQueue } from './lock-queue.js';
 
 const KAZOO_LEASE_NAME = /^[\da-f]{32}$/;
 const KAZOO_QUEUE = '-__lock__';
+const SDK_QUEUE = '/queue';
 
 /** The kind and the order of the ephemeral znode `name`, if it is a queue entry or a permit. */
 export function classify(
+  state: Znodes,
   parent: string,
   name: string,
-  exists: (path: string) => boolean,
 ): { readonly kind: LockKind; readonly sequence: number } | undefined {
   // A name of 32 hexadecimal digits could be anything, so also require kazoo's semaphore queue.
-  if (KAZOO_LEASE_NAME.test(name) && exists(parent + KAZOO_QUEUE)) return { kind: PERMIT_KIND, sequence: 0 };
+  if (KAZOO_LEASE_NAME.test(name) && statOf(state, parent + KAZOO_QUEUE)) return { kind: PERMIT_KIND, sequence: 0 };
   const entry = lockEntryOf(name, true);
   if (entry === undefined) return undefined;
-  const kind = kindOfPrefix(entry.prefix);
+  const isWaiter = parent.endsWith(SDK_QUEUE) && hasMark(state, `${parent}/${name}`, SEMAPHORE_ENTRY_DATA);
+  const kind = isWaiter ? PERMIT_WAITER_KIND : kindOfPrefix(entry.prefix);
   return { kind, sequence: kind === PERMIT_KIND ? 0 : entry.number };
 }
 
-/**
- * A semaphore consists of two znodes: the parent of its permits, and a lock for which its waiters
- * queue. These are their suffixes after the semaphore's path, in the SDK, Curator and kazoo.
- */
-export const SEMAPHORE_LAYOUTS: readonly { readonly permits: string; readonly queue: string }[] = [
-  { permits: '/permits', queue: '/queue' },
+/** A semaphore consists of two znodes: the parent of its permits, and the queue of its waiters. */
+export interface SemaphorePaths {
+  readonly path: string;
+  readonly permits: string;
+  readonly queue: string;
+}
+
+/** The suffixes of the two znodes after the semaphore's path, in the SDK, Curator and kazoo. */
+const SEMAPHORE_LAYOUTS: readonly Omit<SemaphorePaths, 'path'>[] = [
+  { permits: '/permits', queue: SDK_QUEUE },
   { permits: '/leases', queue: '/locks' },
   { permits: '', queue: KAZOO_QUEUE },
 ];
+
+/**
+ * The semaphore whose permits or waiters these entries are, if any. The name of their parent is not
+ * enough, because an application may call a lock `queue` or `locks`.
+ */
+export function semaphoreOf(
+  state: Znodes & { expiryOf(path: string): { container: boolean } },
+  entries: LockQueue,
+  hasPermits: (path: string) => boolean,
+): SemaphorePaths | undefined {
+  const { path } = entries;
+  const part = entries.hasPermits ? 'permits' : 'queue';
+  const layout = SEMAPHORE_LAYOUTS.find((each) => path.endsWith(each[part]));
+  if (layout === undefined) return undefined;
+  const base = path.slice(0, path.length - layout[part].length);
+  const semaphore = { path: base || '/', permits: base + layout.permits, queue: base + layout.queue };
+  const { permits } = semaphore;
+  if (hasPermits(permits) || layout.queue === KAZOO_QUEUE) return semaphore;
+  if (entries.kinds.includes(PERMIT_WAITER_KIND)) return semaphore;
+  // The waiters of 0.13 have no data, but the container of the permits outlasts the last permit.
+  const isVacant = layout.queue === SDK_QUEUE && statOf(state, permits)?.numChildren === 0;
+  return isVacant && state.expiryOf(permits).container ? semaphore : undefined;
+}
+
+/** Whether the listing's filter `contains` selects a lock. It ignores case. */
+export function matchesFilter(path: string, contains: string): boolean {
+  return contains === '' || `${path}/`.toLowerCase().includes(contains.toLowerCase());
+}
 
 /** The data that the SDK gives the queue of the instances of a scheduled job. */
 export const SCHEDULE_MARK = 'schedule';
@@ -61,9 +97,13 @@ export function hasRecipeValue(state: Znodes, path: string): boolean {
   return workers?.kind === 'node' && isAssignment(workers.data);
 }
 
-function hasMark(state: Znodes, path: string, mark: string): boolean {
+function statOf(state: Znodes, path: string): Stat | undefined {
   const found = state.exists(path);
-  // Read a parent's data only where it can matter: it may be large, and reading copies it.
-  const parent = found.kind === 'exists' && found.stat?.dataLength === mark.length ? state.get(path) : undefined;
-  return parent?.kind === 'node' && String.fromCharCode(...(parent.data ?? [])) === mark;
+  return found.kind === 'exists' ? found.stat : undefined;
+}
+
+function hasMark(state: Znodes, path: string, mark: string): boolean {
+  // Read the data only where it can matter: it may be large, and reading copies it.
+  const znode = statOf(state, path)?.dataLength === mark.length ? state.get(path) : undefined;
+  return znode?.kind === 'node' && String.fromCharCode(...(znode.data ?? [])) === mark;
 }

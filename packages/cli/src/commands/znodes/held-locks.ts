@@ -1,6 +1,6 @@
 /** What a subtree has that running clients depend on, before it is deleted or moved. */
 import { type Client, isZklError } from '@zkl/client-sdk';
-import { Inspector } from '@zkl/client-sdk/inspect';
+import { Inspector, type LockInfo } from '@zkl/client-sdk/inspect';
 import { joinSignals } from '@zkl/client-sdk/signals';
 import { callOptions, type Context } from '../../framework/context.js';
 import { showName } from '../../output/bytes.js';
@@ -12,8 +12,9 @@ const SEARCH_TIMEOUT_MS = 2_000;
 const LISTINGS_MAX = 32;
 
 /**
- * Refuses subtrees that have a held lock, permit or leadership. A lock that is acquired after this
- * check is missed, and so are those that the caller may not read.
+ * Refuses subtrees that have a held lock, permit or leadership, or a waiter that may be about to
+ * take a free permit. A lock that is acquired after this check is missed, and so are those that the
+ * caller may not read.
  *
  * @returns Warnings about the other ephemeral znodes, to print after a deletion.
  * @throws CommandError LOCK_HELD
@@ -27,10 +28,11 @@ export async function requireNoHeldLock(context: Context, paths: readonly string
   for (const path of [...paths, ...redlockParents]) {
     const lock = await findHeldLock(context, client, path).catch(unlessForbidden);
     if (lock === undefined) continue;
+    const [state, who] = lock.holderCount > 0 ? ['is held', 'holder'] : ['has a waiter', 'waiter'];
     throw refused(
       'LOCK_HELD',
-      `the lock ${showName(lock)} is held, and could get a second holder`,
-      'Stop its holder, or end its session: see `locks` and `sessions end`. To remove the lock anyway, add --break-locks.',
+      `the lock ${showName(lock.path)} ${state}, and could get a second holder`,
+      `Stop its ${who}, or end its session: see \`locks\` and \`sessions end\`. To remove the lock anyway, add --break-locks.`,
     );
   }
   if (ephemerals[0] === undefined) return [];
@@ -43,13 +45,12 @@ function unlessForbidden(error: unknown): undefined {
   return undefined;
 }
 
-async function findHeldLock(context: Context, client: Client, path: string): Promise<string | undefined> {
+async function findHeldLock(context: Context, client: Client, path: string): Promise<LockInfo | undefined> {
   const inspector = new Inspector(client);
   let cursor: string | undefined;
   do {
     const page = await inspector.listLocks(path, { ...callOptions(context), cursor, entriesMax: 1 });
-    const held = page.locks.find(({ holderCount }) => holderCount > 0);
-    if (held !== undefined) return held.path;
+    if (page.locks.length > 0) return page.locks[0];
     cursor = page.next;
   } while (cursor !== undefined);
   return undefined;

@@ -1,4 +1,4 @@
-import { Inspector } from '@zkl/client-sdk/inspect';
+import { Inspector, type LockInfo } from '@zkl/client-sdk/inspect';
 import { isZklError, type Client } from '@zkl/client-sdk/web';
 import { useState } from 'preact/hooks';
 import { count, escapeControls, hex, plural } from '../format.js';
@@ -19,13 +19,12 @@ const PROBLEMS = {
   unknown: 'The outcome is unknown: the znode may have been deleted, or may still be. You can try again.',
 } as const;
 
-/** The path of a held lock in the subtree, null if it has none, or undefined if that is unknown. */
-async function findHeldLock(from: Client, path: string, signal: AbortSignal): Promise<string | null | undefined> {
+/** A lock in the subtree, null if it has none, or undefined if that is unknown. */
+async function findHeldLock(from: Client, path: string, signal: AbortSignal): Promise<LockInfo | null | undefined> {
   let cursor: string | undefined;
   for (let page = 0; page < LOCK_PAGES_MAX; page++) {
     const { locks, next } = await new Inspector(from).listLocks(path, { cursor, signal, entriesMax: 1 });
-    const held = locks.find(({ holderCount }) => holderCount > 0);
-    if (held !== undefined || next === undefined) return held?.path ?? null;
+    if (locks.length > 0 || next === undefined) return locks[0] ?? null;
     cursor = next;
   }
   return undefined;
@@ -107,7 +106,7 @@ function SubtreeSummary({ path }: { readonly path: string }) {
         <p class="notice">
           {lock === undefined
             ? 'This subtree may contain locks that are held.'
-            : `The lock ${escapeControls(lock)} is held.`}{' '}
+            : `The lock ${escapeControls(lock.path)} ${lock.holderCount > 0 ? 'is held' : 'has a waiter'}.`}{' '}
           Another client could acquire a deleted lock while its holder may still be working: two holders at once. It is
           safer to end its holder's session instead.
         </p>

@@ -1,7 +1,7 @@
 /** Lists the locks of the redlock adapter, which are TTL znodes without a session or a queue. */
 import { create } from '@bufbuild/protobuf';
 import { LockInfoSchema, LockMode, type ListLocksRequest, type LockInfo } from '@zkl/protocol';
-import type { ZnodeStateMachine } from '@zkl/state-machine';
+import { matchesFilter, type ZnodeStateMachine } from '@zkl/state-machine';
 import { zxidToBigint } from '../../base/zxid-codec.js';
 
 /** Sorts after every path, so that the lock index has nothing to list from such a cursor. */
@@ -17,7 +17,7 @@ export function listRedlocks(
   { path, cursor, contains }: Pick<ListLocksRequest, 'path' | 'cursor' | 'contains'>,
   locksMax: number,
 ): { readonly locks: LockInfo[]; readonly next: string } {
-  const locksAt = (at: string): LockInfo[] => (at.includes(contains) ? describe(state, at) : []);
+  const locksAt = (at: string): LockInfo[] => (matchesFilter(at, contains) ? describe(state, at) : []);
   const parent = path.endsWith('/redlock') ? path : `${path.replace(/\/$/, '')}/redlock`;
   let startAfter = cursor.startsWith(CURSOR) ? cursor.slice(CURSOR.length) : '';
   const page = state.children(parent, { startAfter, limit: PAGE_SIZE });

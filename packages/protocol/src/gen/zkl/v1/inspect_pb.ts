@@ -942,7 +942,7 @@ export type ListLocksRequest = Message<"zkl.v1.ListLocksRequest"> & {
   contended: boolean;
 
   /**
-   * Returns only locks whose path contains this text.
+   * Returns only locks whose path contains this text, ignoring case.
    *
    * @generated from field: string contains = 5;
    */
