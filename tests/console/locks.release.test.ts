@@ -4,6 +4,8 @@ import { acquireLease, createClient } from '@zkl/client-sdk';
 import { LeaderElection } from '@zkl/client-sdk/recipes/leader-election';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { withPartitions } from '@zkl/client-sdk/recipes/partitions';
+import { Semaphore } from '@zkl/client-sdk/recipes/semaphore';
+import { SEMAPHORE_ENTRY_DATA } from '@zkl/wire/internal';
 import { CREATE_FLAGS, requests } from '@zkl/zookeeper/testing';
 import { describe, expect, it } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
@@ -13,6 +15,8 @@ import { blockHandover, openSession, waitInQueue } from './clients.js';
 import { expectAccessible, expectNoOverflow, hasChromium, screenshot, tabTo, useChromium } from './harness.js';
 
 const MARKUP = '<img src=x onerror=alert(1)>';
+const LAPTOP = { viewport: { width: 1280, height: 800 } };
+const PHONE = { width: 390, height: 800 };
 
 describe.skipIf(!hasChromium)('the pages of locks and sessions', () => {
   const open = useChromium();
@@ -116,6 +120,124 @@ describe.skipIf(!hasChromium)('the pages of locks and sessions', () => {
     expect(await page.getByText('Handover stuck').count()).toBe(0);
   });
 
+  it('a filter does not change what the workers of a group own', async () => {
+    await using cleanup = new Cleanup();
+    const { baseUrl } = await startServer(cleanup, { console: 'on' });
+    const owner = await openSession(cleanup, { endpoints: [baseUrl], name: 'worker-1' });
+    const next = await openSession(cleanup, { endpoints: [baseUrl], name: 'worker-2' });
+    await new Lock(owner, '/other').acquire();
+    for (let n = 0; n < 8; n++) await new Lock(owner, `/orders/partitions/${n}`).acquire();
+    for (let n = 4; n < 8; n++) await waitInQueue(next, `/orders/partitions/${n}`);
+    const page = await open(baseUrl, '#/locks', LAPTOP);
+    const rows = page.locator('.lock');
+    const whole = /8 partitions · 2 workers · 4 changing owner.*worker-1 owns 8.*worker-2 owns 0, waits for 4/s;
+    await expect.poll(() => rows.count()).toBe(2);
+    await page.getByLabel('Only with waiters').check();
+    await expect.poll(() => rows.count()).toBe(1);
+    expect(await rows.innerText()).toMatch(whole);
+    await page.getByRole('button', { name: 'Show partitions' }).click();
+    await page.getByRole('searchbox').fill('partitions/7');
+    await expect.poll(() => rows.count()).toBe(2);
+    expect(await rows.first().innerText()).toMatch(whole);
+    await screenshot(page, 'locks-filtered');
+  });
+
+  it('the locks page shows a semaphore without a holder as one thing, which is not deleted unasked', async () => {
+    await using cleanup = new Cleanup();
+    const { baseUrl } = await startServer(cleanup, { console: 'on' });
+    const session = await openSession(cleanup, { endpoints: [baseUrl], name: 'stopped' });
+    await session.create('/partner/queue', null, { parents: true });
+    await session.create('/partner/queue/lock-', SEMAPHORE_ENTRY_DATA, { mode: 'ephemeralSequential' });
+    const page = await open(baseUrl, '#/locks', LAPTOP);
+    const row = page.locator('.lock');
+    expect(await row.innerText()).toMatch(
+      /^\/partner\s+semaphore · 1 waiter\s+No permit is held\s+stopped\s+waiting [^·]+$/,
+    );
+    await expectAccessible(page);
+    await screenshot(page, 'locks-no-permit');
+    await row.getByRole('link', { name: '/partner' }).click();
+    await page.getByRole('button', { name: 'Delete' }).click();
+    await page.getByRole('dialog').getByText('two holders at once').waitFor();
+  });
+
+  it('the names of holders and waiters are not cut, on a laptop and on a phone', async () => {
+    await using cleanup = new Cleanup();
+    const { baseUrl } = await startServer(cleanup, { console: 'on' });
+    const named = (n: number) =>
+      openSession(cleanup, { endpoints: [baseUrl], name: `queue-worker-7d9f8c6b54-x2x9k#${n}` });
+    await new Lock(await named(0), '/locks/import').acquire();
+    for (let n = 1; n <= 5; n++) await waitInQueue(await named(n), '/locks/import');
+    const page = await open(baseUrl, '#/locks', LAPTOP);
+    await page.getByText('5 waiters', { exact: false }).last().waitFor();
+    const cut = `[...document.querySelectorAll('.lock li a')]
+      .filter((name) => name.scrollWidth > name.clientWidth).map((name) => name.textContent)`;
+    for (const size of [LAPTOP.viewport, PHONE]) {
+      await page.setViewportSize(size);
+      await screenshot(page, `locks-names-${size.width}`);
+      expect(await page.evaluate(cut), `at ${size.width} px`).toEqual([]);
+    }
+  });
+
+  it('"2 more" shows the other holders and waiters in place, with their names', async () => {
+    await using cleanup = new Cleanup();
+    const { baseUrl } = await startServer(cleanup, { console: 'on' });
+    for (let n = 0; n < 17; n++) {
+      const session = await openSession(cleanup, { endpoints: [baseUrl], name: `payments-${n}` });
+      const acquire = () => new Semaphore(session, '/partner', 5).acquire();
+      await (n < 5 ? acquire() : waitInQueue(session, '/partner/queue', acquire));
+      if (n === 4) await expect.poll(async () => (await session.exists('/partner/queue'))?.numChildren).toBe(0);
+    }
+    const page = await open(baseUrl, '#/locks', LAPTOP);
+    const holders = page.getByRole('list', { name: 'Holders' });
+    const waiters = page.getByRole('list', { name: 'Waiters' });
+    await holders.getByText('2 more').click();
+    await expect.poll(() => holders.getByRole('link').allInnerTexts(), { timeout: 5_000 }).toHaveLength(5);
+    await waiters.getByText('9 more').click();
+    await waiters.getByRole('link', { name: 'payments-14' }).waitFor();
+    await waiters.getByText('2 more: see zkl locks --entries 250').waitFor();
+    await expectAccessible(page);
+    await screenshot(page, 'locks-more');
+    await expectNoOverflow(page, 'locks-more');
+    await holders.getByRole('button', { name: 'Show fewer' }).click();
+    await expect.poll(() => holders.getByRole('link').count()).toBe(3);
+  });
+
+  it('the filter of locks ignores case', async () => {
+    await using cleanup = new Cleanup();
+    const { baseUrl } = await startServer(cleanup, { console: 'on' });
+    const session = await openSession(cleanup, { endpoints: [baseUrl] });
+    for (const path of ['/Billing', '/shop']) await new Lock(session, path).acquire();
+    await session.create('/redlock/lock-Bill', '120000 id', { mode: 'ttl', ttlMs: 120_000, parents: true });
+    const page = await open(baseUrl, '#/locks');
+    await page.getByRole('searchbox').fill('bILL');
+    const paths = () => page.locator('.lock-name a').allInnerTexts();
+    await expect.poll(paths, { timeout: 10_000 }).toEqual(['/Billing', '/redlock/lock-Bill']);
+  });
+
+  it('Back returns to the filters of locks, and a link opens the page without them', async () => {
+    await using cleanup = new Cleanup();
+    const { baseUrl } = await startServer(cleanup, { console: 'on' });
+    const session = await openSession(cleanup, { endpoints: [baseUrl], name: 'worker' });
+    for (const path of ['/billing', '/billing-2', '/shop']) await new Lock(session, path).acquire();
+    const waiter = await openSession(cleanup, { endpoints: [baseUrl] });
+    for (const path of ['/billing', '/shop']) await waitInQueue(waiter, path);
+    const page = await open(baseUrl, '#/locks');
+    const paths = () => page.locator('.lock-name a').allInnerTexts();
+    await page.getByLabel('Only with waiters').check();
+    await page.getByRole('searchbox').fill('bill');
+    await expect.poll(paths).toEqual(['/billing']);
+    await page.getByRole('link', { name: 'worker', exact: true }).click();
+    await page.getByRole('heading', { name: '3 ephemeral znodes' }).waitFor();
+    await page.goBack();
+    expect(await page.getByRole('searchbox').inputValue()).toBe('bill');
+    expect(await page.getByLabel('Only with waiters').isChecked()).toBe(true);
+    await expect.poll(paths).toEqual(['/billing']);
+    await page.getByRole('link', { name: 'Sessions' }).click();
+    await page.getByRole('heading', { name: '2 sessions.' }).waitFor();
+    await page.getByRole('link', { name: 'Locks' }).click();
+    await expect.poll(paths).toHaveLength(3);
+  });
+
   it('the sessions page has one row for each client, and shows a lease as healthy', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl } = await startServer(cleanup, { console: 'on' });
@@ -144,7 +266,7 @@ describe.skipIf(!hasChromium)('the pages of locks and sessions', () => {
     await expectNoOverflow(page);
   });
 
-  it('the locks page shows Curator and kazoo locks, and counts down for a silent holder', async () => {
+  it('the locks page shows Curator and kazoo locks, and counts down for a silent holder or waiter', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl, address } = await startZklServer(cleanup, { console: 'on' });
     const page = await open(baseUrl, '#/locks');
@@ -156,6 +278,8 @@ describe.skipIf(!hasChromium)('the pages of locks and sessions', () => {
     await hold('/curator', `_c_${randomUUID()}-lock-`, 120_000);
     // These ZooKeeper-style holders send no heartbeats, so their sessions count down.
     await hold('/kazoo', `${'a'.repeat(32)}__lock__`, 12_000);
+    await hold('/pool-__lock__', `${'a'.repeat(32)}__lock__`, 12_000);
+    await page.getByRole('list', { name: 'Waiters' }).getByText('silent, expires in').waitFor();
     await page.locator('.lock', { hasText: '/kazoo' }).getByText('silent, expires in').waitFor();
     await screenshot(page, 'zookeeper');
     const row = page.locator('.lock', { hasText: '/curator' });

@@ -1,6 +1,7 @@
 import type { LockEntry, LockInfo, LockMode, SessionInfo } from '@zkl/client-sdk/inspect';
 import { conflictNote } from '@zkl/client-sdk/internal';
 import { BookOpen, Crown, LayoutGrid, Lock, Ticket, TriangleAlert, type IconNode } from 'lucide';
+import type { ComponentChild } from 'preact';
 import { useState } from 'preact/hooks';
 import { count, duration, escapeControls, hex, plural } from '../format.js';
 import { mayInCluster } from '../frame/connection.js';
@@ -68,12 +69,12 @@ function StuckHandover({ locks, nowMs }: { readonly locks: readonly LockInfo[]; 
   );
 }
 
-/** The partitions of a group, as the number that each worker owns. A button lists them all. */
-export function GroupItem({ group, rows, ...shared }: GroupRow & Pick<LockItemProps, 'nowMs' | 'onEnd'>) {
+/** The partitions of a group, as the number that each worker owns. A button lists its `rows`. */
+export function GroupItem({ group, rows, partitions, ...shared }: GroupRow & Pick<LockItemProps, 'nowMs' | 'onEnd'>) {
   const [isOpen, setOpen] = useState(false);
-  const workers = workersOf(rows);
-  const stuck = rows.flatMap(({ lock, problem }) => (problem === 'stuck' ? lock : []));
-  const moving = rows.filter(({ lock }) => lock.waiterCount > 0).length;
+  const workers = workersOf(partitions);
+  const stuck = partitions.flatMap(({ lock, problem }) => (problem === 'stuck' ? lock : []));
+  const moving = partitions.filter(({ lock }) => lock.waiterCount > 0).length;
   return (
     <>
       <li class={`lock ${stuck.length > 0 ? 'stuck' : ''}`}>
@@ -81,7 +82,7 @@ export function GroupItem({ group, rows, ...shared }: GroupRow & Pick<LockItemPr
           <Icon of={LayoutGrid} />
           <PathLink path={group} />
           <small>
-            {plural(rows.length, 'partition')} · {plural(workers.length, 'worker')}
+            {plural(partitions.length, 'partition')} · {plural(workers.length, 'worker')}
             {moving > 0 && ` · ${count(moving)} changing owner`}
           </small>
         </div>
@@ -130,23 +131,25 @@ export function LockItem({ lock, problem, waitsFor, nowMs, onEnd }: LockItemProp
         )}
       </div>
       <ul class="holders" aria-label="Holders">
-        {holders.slice(0, SHOWN_MAX).map((entry) => (
-          <Holder key={entry.path} entry={entry} nowMs={nowMs} onEnd={onEnd} />
-        ))}
-        <More lock={lock} total={holderCount} />
+        {holderCount === 0 && <li class="quiet">No permit is held</li>}
+        <Entries entries={holders} total={holderCount}>
+          {(entry) => <Holder key={entry.path} entry={entry} nowMs={nowMs} onEnd={onEnd} />}
+        </Entries>
       </ul>
       <ol class="waiters" aria-label="Waiters">
-        {waiters.slice(0, SHOWN_MAX).map((entry) => (
-          <li key={entry.path}>
-            <ClientName entry={entry} />
-            <small>
-              {(entry.mode === 'read' || entry.mode === 'write') && `${entry.mode} · `}
-              waiting {duration(nowMs - entry.createdAtMs)}
-              <EntryData entry={entry} />
-            </small>
-          </li>
-        ))}
-        <More lock={lock} total={waiterCount} />
+        <Entries entries={waiters} total={waiterCount}>
+          {(entry) => (
+            <li key={entry.path}>
+              <ClientName entry={entry} />
+              <small>
+                {(entry.mode === 'read' || entry.mode === 'write') && `${entry.mode} · `}
+                waiting {duration(nowMs - entry.createdAtMs)}
+                <EntryData entry={entry} />
+              </small>
+              <EntryState entry={entry} />
+            </li>
+          )}
+        </Entries>
       </ol>
       {lock.conflictingKinds && (
         <p class="lock-conflict bad">
@@ -157,12 +160,38 @@ export function LockItem({ lock, problem, waitsFor, nowMs, onEnd }: LockItemProp
   );
 }
 
-const More = ({ lock, total }: { readonly lock: LockInfo; readonly total: number }) =>
-  total <= SHOWN_MAX ? null : (
-    <li class="more">
-      <a href={linkTo('tree', lock.path)}>{count(total - SHOWN_MAX)} more</a>
-    </li>
+interface EntriesProps {
+  /** The first holders or waiters, as far as the server lists them. */
+  readonly entries: readonly LockEntry[];
+  readonly total: number;
+  readonly children: (entry: LockEntry) => ComponentChild;
+}
+
+/** The first few entries, and a button that shows the others. */
+function Entries({ entries, total, children }: EntriesProps) {
+  const [isOpen, setOpen] = useState(false);
+  return (
+    <>
+      {(isOpen ? entries : entries.slice(0, SHOWN_MAX)).map(children)}
+      {total > SHOWN_MAX && (
+        <li class="more">
+          {isOpen && total > entries.length && (
+            <span>
+              {count(total - entries.length)} more: see <code>zkl locks --entries 250</code>
+            </span>
+          )}
+          <button class="small" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
+            {isOpen ? 'Show fewer' : `${count(total - SHOWN_MAX)} more`}
+          </button>
+        </li>
+      )}
+    </>
   );
+}
+
+function EntryState({ entry: { session } }: { readonly entry: LockEntry }) {
+  return session && (session.silent || session.ending || session.isLease) ? <SessionState session={session} /> : null;
+}
 
 function EntryData({ entry }: { readonly entry: LockEntry }) {
   const { text, title } = describeData(entry);
@@ -194,7 +223,7 @@ function Holder({ entry, nowMs, onEnd }: Pick<LockItemProps, 'nowMs' | 'onEnd'> 
       <div>
         <ClientName entry={entry} />
         <small class="holder-caller">{escapeControls(session?.client?.caller ?? '')}</small>
-        {session && (session.silent || session.ending || session.isLease) && <SessionState session={session} />}
+        <EntryState entry={entry} />
       </div>
       <small>
         fencing token {String(token)} · requested {duration(nowMs - createdAtMs)} ago

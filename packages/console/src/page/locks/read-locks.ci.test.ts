@@ -45,7 +45,25 @@ it("calls a handover stuck after its holder's session timeout, and keeps it in i
   expect(summary(await at(4_000))).toEqual(['/a', '/g/partitions/1', '/g/partitions/0']);
   const late = await at(4_001);
   expect(summary(late)).toEqual(['/g/partitions/1 stuck', '/a', '/g/partitions/0']);
-  expect(foldGroups(late.rows)).toMatchObject([{ group: '/g', rows: { length: 2 } }, { lock: { path: '/a' } }]);
+  const items = await foldGroups(server, late, { roots: ['/'] });
+  expect(items).toMatchObject([
+    { group: '/g', rows: { length: 2 }, partitions: { length: 2 } },
+    { lock: { path: '/a' } },
+  ]);
+  expect(server.calls).toBe(2);
+});
+
+it.each([
+  ['only locks with waiters', { contended: true }, 1, 4_096],
+  ['a filter', { contains: 'partitions/4095' }, 1, 4_096],
+  ['a page', {}, 1_450, 4_096],
+  ['a caller who may read one partition', { roots: ['/g/partitions/4095'], contended: true }, 1, 1],
+])('counts all readable partitions of a group, for %s', async (_, filter, listed, counted) => {
+  const others = Array.from({ length: 4_095 }, (_, n) => lock(`/g/partitions/${n}`, 1));
+  const server = serverOf([...others, lock('/g/partitions/4095', 1, 2)]);
+  const query = { roots: ['/'], ...filter };
+  const items = await foldGroups(server, await readLocks(server, query), query);
+  expect(items).toMatchObject([{ rows: { length: listed }, partitions: { length: counted } }]);
 });
 
 it('shows a deadlock on the first page although its locks sort last', async () => {
@@ -79,4 +97,13 @@ it('takes the silence of a lease for no problem', async () => {
   const held = lock('/lease', SILENT);
   const holders = held.holders.map((entry) => ({ ...entry, session: { ...entry.session!, isLease: true as const } }));
   expect(summary(await readLocks(serverOf([{ ...held, holders }]), { roots: ['/'] }))).toEqual(['/lease']);
+});
+
+it('takes a silent waiter for a problem of a semaphore, but not of a lock', async () => {
+  const waiters = lock('/s', 1, SILENT).waiters.map((entry) => ({ ...entry, mode: 'permit' as const }));
+  const server = serverOf([
+    lock('/a', 1, SILENT),
+    { path: '/s', holders: [], holderCount: 0, waiters, waiterCount: 1 },
+  ]);
+  expect(summary(await readLocks(server, { roots: ['/'] }))).toEqual(['/s silent', '/a']);
 });

@@ -1,5 +1,6 @@
 /** Reads the locks that the page shows, and puts those that need attention first. */
 import { findDeadlocks, type Inspector, type ListLocksOptions, type LockInfo } from '@zkl/client-sdk/inspect';
+import { isWithin } from '../paths.js';
 import { isExpiring } from '../sessions/group-sessions.js';
 
 /** The number of rows. The partitions of a group are one row, and are read in larger pages. */
@@ -7,6 +8,8 @@ const PAGE_SIZE = 50;
 const PARTITIONS_PAGE_SIZE = 200;
 /** A response may be empty although more follow. This limits the calls per root and poll. */
 const CALLS_MAX = 8;
+/** Enough for the largest group, which has 4,096 partitions. */
+const GROUP_CALLS_MAX = 32;
 /** The SDK's default, assumed for sessions that the caller may not observe. */
 const SESSION_TIMEOUT_MS = 10_000;
 
@@ -66,32 +69,50 @@ export function groupOf(path: string): string | undefined {
   return /^(.+)\/partitions\/[^/]+$/.exec(path)?.[1];
 }
 
-/** The rows of a group's partitions. */
+/** A group of workers. */
 export interface GroupRow {
   readonly group: string;
+  /** The partitions that the view lists in this row. */
   readonly rows: LockRow[];
+  /** All partitions that the caller may read, whatever the filter and the page. */
+  partitions: readonly LockRow[];
 }
 
 /**
  * Puts the partitions of each group into one row, except those with a deadlock or a silent holder.
+ * If the view may lack some partitions of a group, they are read again for the row's totals.
  */
-export function foldGroups(rows: readonly LockRow[]): (LockRow | GroupRow)[] {
+export async function foldGroups(
+  source: Source,
+  view: LockView,
+  { roots, nowMs, signal }: LockQuery,
+): Promise<(LockRow | GroupRow)[]> {
   const groups = new Map<string, GroupRow>();
-  return rows.flatMap((row): (LockRow | GroupRow)[] => {
+  const items = view.rows.flatMap((row): (LockRow | GroupRow)[] => {
     const group = row.problem === undefined || row.problem === 'stuck' ? groupOf(row.lock.path) : undefined;
     if (group === undefined) return [row];
     if (groups.get(group)?.rows.push(row)) return [];
-    const folded = { group, rows: [row] };
+    const folded = { group, rows: [row], partitions: [] };
     groups.set(group, folded);
     return [folded];
   });
+  for (const folded of groups.values()) {
+    const parent = `${folded.group}/partitions`;
+    const readable = roots.some((root) => isWithin(parent, root))
+      ? [parent]
+      : roots.filter((root) => isWithin(root, parent));
+    const page = view.isComplete ? undefined : await readPage(source, { roots: readable, signal }, GROUP_CALLS_MAX);
+    const rows = page === undefined ? view.rows : diagnose(page.locks, nowMs);
+    folded.partitions = rows.filter(({ lock }) => groupOf(lock.path) === folded.group);
+  }
+  return items;
 }
 
-async function readPage(source: Source, { roots, from, ...options }: LockQuery) {
+async function readPage(source: Source, { roots, from, ...options }: LockQuery, callsMax = CALLS_MAX) {
   const locks: LockInfo[] = [];
   let { rootIndex, cursor } = from ?? { rootIndex: 0, cursor: undefined };
   const rows = new Set<string>();
-  for (let calls = 0; rootIndex < roots.length && rows.size < PAGE_SIZE && calls < CALLS_MAX;) {
+  for (let calls = 0; rootIndex < roots.length && rows.size < PAGE_SIZE && calls < callsMax;) {
     const pageSize = groupOf(locks.at(-1)?.path ?? '') === undefined ? PAGE_SIZE - rows.size : PARTITIONS_PAGE_SIZE;
     const page = await source.listLocks(roots[rootIndex], { ...options, cursor, pageSize });
     locks.push(...page.locks);
@@ -119,7 +140,9 @@ function diagnose(locks: readonly LockInfo[], nowMs: number | undefined): LockRo
     const awaited = cycles
       .get(lock)
       ?.find((other) => other !== lock && other.waiters.some((w) => isHolder(w.sessionId)));
-    const isSilent = lock.holders.some(({ session }) => session !== undefined && isExpiring(session));
+    // A semaphore keeps a free permit for a waiter, also for one that has died.
+    const blockers = [...lock.holders, ...lock.waiters.filter(({ mode }) => mode === 'permit')];
+    const isSilent = blockers.some(({ session }) => session !== undefined && isExpiring(session));
     const has = {
       conflict: lock.conflictingKinds !== undefined,
       deadlock: awaited !== undefined,

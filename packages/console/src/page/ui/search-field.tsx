@@ -5,12 +5,14 @@ const PAUSE_MS = 250;
 
 export function SearchField({
   label,
+  initial = '',
   onSearch,
 }: {
   readonly label: string;
+  readonly initial?: string;
   readonly onSearch: (text: string) => void;
 }) {
-  const [text, setText] = useState('');
+  const [text, setText] = useState(initial);
   useEffect(() => {
     const timer = setTimeout(() => onSearch(text.trim()), PAUSE_MS);
     return () => clearTimeout(timer);
