@@ -101,3 +101,14 @@ test.for([
     expect([code, stderr]).toEqual([1, expect.stringContaining(`the lock ${path} has a waiter`)]);
   }
 });
+
+test("the SDK marks the entry of a semaphore's waiter, and `locks` does not show that as its data", async () => {
+  await using ann = await open('ann', 120_000);
+  await using bob = await open('bob', 120_000);
+  await new Semaphore(ann, '/marked', 1).acquire();
+  void new Semaphore(bob, '/marked', 1).acquire().catch(() => undefined);
+  const inspector = new Inspector(cluster.client());
+  const waiter = await until(async () => (await inspector.listLocks('/marked')).locks[0]?.waiters[0]);
+  expect(Buffer.from((await ann.get(waiter.path)).data!).toString()).toBe(SEMAPHORE_ENTRY_DATA);
+  expect(waiter.data).toBeUndefined();
+});
