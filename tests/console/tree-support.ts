@@ -1,5 +1,5 @@
 /** Helpers for the tests of the pages Tree, Value and Changes. */
-import { createClient } from '@zkl/client-sdk';
+import { createClient, type Client } from '@zkl/client-sdk';
 import type { Locator, Page } from 'playwright-core';
 import { expect } from 'vitest';
 import type { Cleanup } from '../support/cleanup.js';
@@ -48,4 +48,16 @@ export async function expectText(locator: Locator, text: string): Promise<void> 
 export async function setHidden(page: Page, isHidden: boolean): Promise<void> {
   await page.evaluate(`Object.defineProperty(document, 'hidden', { value: ${isHidden}, configurable: true });
     document.dispatchEvent(new Event('visibilitychange'))`);
+}
+
+export const row = (page: Page, text: string | RegExp): Locator => page.getByRole('row').filter({ hasText: text });
+
+/** Writes until Changes shows a change, because its watch starts some time after it has loaded. */
+export async function untilWatching(page: Page, client: Client, path: string): Promise<void> {
+  await expect.poll(async () => (await client.set(path, 'ready'), row(page, path).count())).toBeGreaterThan(0);
+}
+
+export async function upload(page: Page, buffer: Buffer): Promise<void> {
+  const [chooser] = await Promise.all([page.waitForEvent('filechooser'), button(page, 'Upload').click()]);
+  await chooser.setFiles({ name: 'file', mimeType: 'application/octet-stream', buffer });
 }

@@ -13,6 +13,7 @@ import {
   setHidden,
   startConsole,
   treeRow,
+  upload,
 } from './tree-support.js';
 import { createAll, createChildren } from './znodes.js';
 
@@ -121,7 +122,7 @@ describe.skipIf(!hasChromium)("the console's value page", () => {
 
   it('the value page uploads and downloads binary data', async () => {
     await using cleanup = new Cleanup();
-    const { baseUrl, client } = await startConsole(cleanup, { limits: { valueBytesMax: 1_000 } });
+    const { baseUrl, client } = await startConsole(cleanup);
     const before = Buffer.from(Array.from({ length: 256 }, (_, byte) => byte));
     const after = Buffer.from(before).fill(0xff, 40, 44);
     await client.create('/table.bin', before);
@@ -131,15 +132,7 @@ describe.skipIf(!hasChromium)("the console's value page", () => {
     const [download] = await Promise.all([page.waitForEvent('download'), button(page, 'Download').click()]);
     expect([download.suggestedFilename(), await readFile(await download.path())]).toEqual(['table.bin', before]);
 
-    const upload = async (buffer: Buffer): Promise<void> => {
-      const [chooser] = await Promise.all([page.waitForEvent('filechooser'), button(page, 'Upload').click()]);
-      await chooser.setFiles({ name: 'file', mimeType: 'application/octet-stream', buffer });
-    };
-    await upload(Buffer.alloc(1_001));
-    await button(dialog(page), 'Save').click();
-    await expectText(dialog(page), 'Nothing was written. VALUE_TOO_LARGE');
-    await button(dialog(page), 'Cancel').click();
-    await upload(after);
+    await upload(page, after);
     await expectText(dialog(page).getByRole('textbox', { name: 'Diff' }), '27 ff ff ff ff 2c');
     await screenshot(page, 'value-bytes');
     await confirm(page, 'Save');

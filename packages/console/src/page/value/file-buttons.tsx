@@ -1,11 +1,8 @@
 import { Download, Upload } from 'lucide';
 import { useRef } from 'preact/hooks';
-import { bytes, messageOf } from '../format.js';
+import { messageOf } from '../format.js';
 import { nameOf } from '../paths.js';
 import { Icon } from '../ui/icon.js';
-
-/** The highest value that `limits.valueBytesMax` can have. A larger file is not even read. */
-const FILE_BYTES_MAX = 16_777_216;
 
 export function DownloadButton({ path, data }: { readonly path: string; readonly data: Uint8Array }) {
   const download = (): void => {
@@ -24,19 +21,19 @@ export function DownloadButton({ path, data }: { readonly path: string; readonly
 }
 
 export interface UploadButtonProps {
+  /** A file is read only if this returns true for its size. */
+  readonly acceptSize: (bytes: number) => boolean;
   readonly onLoad: (data: Uint8Array) => void;
   readonly onProblem: (message: string) => void;
 }
 
-export function UploadButton({ onLoad, onProblem }: UploadButtonProps) {
+export function UploadButton({ acceptSize, onLoad, onProblem }: UploadButtonProps) {
   const input = useRef<HTMLInputElement>(null);
   const read = (): void => {
     const file = input.current!.files?.[0];
     // Otherwise, choosing the same file again would fire no event.
     input.current!.value = '';
-    if (file === undefined) return;
-    if (file.size > FILE_BYTES_MAX)
-      return onProblem(`The file has ${bytes(file.size)}, which is too large for a znode. Nothing was written.`);
+    if (file === undefined || !acceptSize(file.size)) return;
     file.arrayBuffer().then(
       (buffer) => onLoad(new Uint8Array(buffer)),
       (error: unknown) => onProblem(`The file cannot be read. Nothing was written. ${messageOf(error)}`),

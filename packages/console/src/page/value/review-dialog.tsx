@@ -25,6 +25,8 @@ export interface ReviewDialogProps {
   readonly znode: Znode | undefined;
   readonly proposal: Proposal;
   readonly format: Format;
+  /** The text of the unsaved draft, which the write saves or replaces. */
+  readonly draftText: string | undefined;
   /** The path differs from the dialog's for a sequential znode. */
   readonly onWritten: (path: string) => void;
   readonly onClose: () => void;
@@ -79,7 +81,7 @@ function commandOf(path: string, reviewed: Znode | undefined, proposal: Proposal
 }
 
 /** Shows the diff of a write, and writes only over the state that the diff shows. */
-export function ReviewDialog({ path, znode, proposal, format, onWritten, onClose }: ReviewDialogProps) {
+export function ReviewDialog({ path, znode, proposal, format, draftText, onWritten, onClose }: ReviewDialogProps) {
   // The diff changes only on request, so that it cannot change just before a click.
   const [reviewed, setReviewed] = useState(znode);
   const [form, setForm] = useState<CreateForm>({ mode: 'persistent', ttl: '1h', sequential: false });
@@ -132,6 +134,7 @@ export function ReviewDialog({ path, znode, proposal, format, onWritten, onClose
       {isOverwrite && !isOutdated && (
         <p class="notice">The znode has changed since you started editing. This write undoes that change.</p>
       )}
+      {proposal.source !== 'draft' && draftText && <p class="notice">This write discards your unsaved draft.</p>}
       {problem !== undefined && (
         <p class="notice">
           The new value is not valid {format}

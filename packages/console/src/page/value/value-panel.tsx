@@ -1,6 +1,6 @@
-import { Pencil, Plus } from 'lucide';
+import { Download, Pencil, Plus, Upload } from 'lucide';
 import { useMemo, useState } from 'preact/hooks';
-import { escapeControls } from '../format.js';
+import { count, escapeControls } from '../format.js';
 import { may } from '../frame/connection.js';
 import { Empty } from '../ui/empty.js';
 import { Icon } from '../ui/icon.js';
@@ -21,6 +21,7 @@ export interface ValuePanelProps {
   readonly znode: Znode | undefined;
   /** The page has written the znode, and has not read it since. */
   readonly isSaving: boolean;
+  readonly valueBytesMax: number;
   readonly onReview: (proposal: Proposal, format: Format) => void;
 }
 
@@ -41,41 +42,54 @@ function selectView(
   return { views, view: views.find((view) => view === chosen) ?? fallback };
 }
 
+/** Why the last file or draft got no review. */
+function useProblem(valueBytesMax: number) {
+  const [problem, setProblem] = useState<string>();
+  // The size comes first, because the review's syntax check takes seconds for a megabyte of YAML.
+  const acceptSize = (bytes: number): boolean => {
+    const sizes = `The value has ${count(bytes)} bytes, and the cluster's limit is ${count(valueBytesMax)}.`;
+    setProblem(bytes > valueBytesMax ? `${sizes} Nothing was written.` : undefined);
+    return bytes <= valueBytesMax;
+  };
+  return { problem, setProblem, acceptSize };
+}
+
 /** The current value or the draft, with the controls to edit it. */
-export function ValuePanel({ path, znode, isSaving, onReview }: ValuePanelProps) {
+export function ValuePanel({ path, znode, isSaving, valueBytesMax, onReview }: ValuePanelProps) {
   const editing = useDraft(path, znode);
   const { draft, text, detected, edit } = editing;
   const [chosen, choose] = useState<View>();
-  const [problem, setProblem] = useState<string>();
+  const { problem, setProblem, acceptSize } = useProblem(valueBytesMax);
   // If the draft of a new child has just been started, the user wants to type.
   const [focusRequests, setFocusRequests] = useState(draft?.text === '' && znode === undefined ? 1 : 0);
   const { views, view } = selectView(path, znode, editing, chosen);
   const invalidJson = useMemo(() => (view === 'JSON' && text ? jsonProblem(text) : undefined), [view, text]);
   const canEdit = may('write', path);
   const isMissing = znode === undefined && draft === undefined;
+  const isTextView = view !== 'Children' && view !== 'Bytes';
 
   const startEditing = (): void => {
     if (isMissing) edit('');
-    if (view === 'Children') choose(detected);
+    if (!isTextView) choose(detected === 'Bytes' ? 'Text' : detected);
     setFocusRequests(focusRequests + 1);
   };
   const review = (): void => {
     const current = draftOf(path);
     if (current === undefined || !canEdit) return;
     const data = znode === undefined && current.text === '' ? null : encodeText(current.text);
+    if (!acceptSize(data?.length ?? 0)) return;
     onReview({ source: 'draft', data, baseMzxid: current.baseMzxid }, view === 'Children' ? detected : view);
   };
   const upload = (data: Uint8Array): void => {
-    setProblem(undefined);
     onReview({ source: 'file', data }, detectFormat(path, decodeText(data)));
   };
-  const isEditable = canEdit && !isMissing && (view !== 'Children' || draft !== undefined);
+  const isEditable = canEdit && !isMissing && (isTextView || draft !== undefined);
   return (
     <div class="value">
       <div class="toolbar">
         {!isMissing && <ViewSwitch views={views} view={view} onChoose={choose} />}
         {znode?.data && <DownloadButton path={path} data={znode.data} />}
-        {canEdit && <UploadButton onLoad={upload} onProblem={setProblem} />}
+        {canEdit && <UploadButton acceptSize={acceptSize} onLoad={upload} onProblem={setProblem} />}
         {canEdit && view === 'JSON' && !isMissing && (
           <button disabled={!text || invalidJson !== undefined} onClick={() => edit(indentJson(text!))}>
             Indent
@@ -84,10 +98,11 @@ export function ValuePanel({ path, znode, isSaving, onReview }: ValuePanelProps)
         {isEditable ? (
           <ReviewButton hasDraft={draft !== undefined} onClick={review} />
         ) : (
-          <EditButton path={path} isMissing={isMissing} onClick={startEditing} />
+          <EditButton path={path} isMissing={isMissing} isText={text !== undefined} onClick={startEditing} />
         )}
       </div>
       <Notices problem={problem} draft={isSaving ? undefined : draft} znode={znode} />
+      {canEdit && text === undefined && <NotText />}
       {isMissing ? (
         <Empty title="This znode does not exist">If it was deleted recently, the history has its last values.</Empty>
       ) : view === 'Children' ? (
@@ -151,14 +166,34 @@ function ReviewButton({ hasDraft, onClick }: { readonly hasDraft: boolean; reado
   );
 }
 
-function EditButton(props: { readonly path: string; readonly isMissing: boolean; readonly onClick: () => void }) {
+function EditButton(props: {
+  readonly path: string;
+  readonly isMissing: boolean;
+  readonly isText: boolean;
+  readonly onClick: () => void;
+}) {
   if (!may('write', props.path)) return <span class="tag">Read-only</span>;
+  if (!props.isText) return null;
   return (
     <button onClick={props.onClick}>
       <Icon of={props.isMissing ? Plus : Pencil} /> {props.isMissing ? 'Create' : 'Edit'}
     </button>
   );
 }
+
+const NotText = () => (
+  <p class="notice not-text">
+    This value is not UTF-8 text. To change it, use{' '}
+    <span>
+      <Icon of={Download} /> Download
+    </span>{' '}
+    and{' '}
+    <span>
+      <Icon of={Upload} /> Upload
+    </span>
+    .
+  </p>
+);
 
 function Bytes({ draftText, data }: { readonly draftText: string | undefined; readonly data: Uint8Array | null }) {
   return <HexView data={useMemo(() => (draftText === undefined ? data : encodeText(draftText)), [draftText, data])} />;
