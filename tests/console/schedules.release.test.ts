@@ -138,7 +138,10 @@ describe.skipIf(!hasChromium)('the schedules page', () => {
     await own.getByText('The jobs could not be read: NO_AUTH').waitFor();
     await own.getByRole('link', { name: 'Schedules' }).click();
     await own.getByRole('link', { name: 'daily mail' }).click();
-    for (const name of ['Pause', 'Resume', 'Run now']) await confirm(own, name);
+    for (const name of ['Pause', 'Resume']) await confirm(own, name);
+    await own.getByRole('button', { name: 'Pause' }).waitFor();
+    expect(await own.locator(':focus').allInnerTexts()).toEqual(['Pause']);
+    await confirm(own, 'Run now');
     await own.getByText('succeeded (manual)').waitFor();
     expect(fn).toHaveBeenCalledOnce();
     await confirm(own, 'Remove');

@@ -74,7 +74,8 @@ export function JobActions({ job }: { readonly job: Job }) {
   return (
     <>
       {offered.map((action) => (
-        <button key={action} onClick={() => choose(action)}>
+        // Pause and Resume share an element, so that it keeps the focus.
+        <button key={action === 'resume' ? 'pause' : action} onClick={() => choose(action)}>
           {ACTIONS[action].verb}
         </button>
       ))}
