@@ -1,6 +1,6 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdir, writeFile } from 'node:fs/promises';
+import { chmod, mkdir, writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { temporaryDirectory, type Cleanup } from '../support/cleanup.js';
@@ -31,6 +31,8 @@ function loadStreamModule(): string {
  */
 export async function startNginxWith(cleanup: Cleanup, port: number, directives: string): Promise<void> {
   const folder = await temporaryDirectory(cleanup);
+  // If root starts nginx, its workers run as another user, and buffer large bodies here.
+  await chmod(folder, 0o755);
   await mkdir(join(folder, 'logs'));
   const temporary = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((name) => `${name}_temp_path ${name};`);
   const isStream = directives.startsWith('stream {');

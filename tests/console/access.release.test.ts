@@ -1,26 +1,16 @@
-import { generateKeyPairSync, sign } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { createClient } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import type { Page } from 'playwright-core';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { fileWith, hashOf, POLICY, startGuarded, tokenOf } from '../auth/support.js';
 import { nginxPath, startNginx } from '../browser/nginx.js';
 import { startZkl, temporaryFolder, zkl } from '../cli/run-zkl.js';
 import { Cleanup } from '../support/cleanup.js';
 import { openSession } from './clients.js';
 import { expectAccessible, expectNoOverflow, hasChromium, screenshot, signIn, useChromium } from './harness.js';
-
-const { publicKey, privateKey } = generateKeyPairSync('ed25519');
-
-function jwtOf(caller: string): string {
-  const claims = { iss: 'issuer', aud: 'zkl', sub: `id:${caller}`, exp: Math.floor(Date.now() / 1_000) + 600 };
-  const text = [{ alg: 'EdDSA' }, claims]
-    .map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
-    .join('.');
-  return `${text}.${sign(null, Buffer.from(text), privateKey).toString('base64url')}`;
-}
+import { expireJwts, jwtOf, jwtOptions } from './jwt.js';
 
 const pagesOf = (page: Page) => async () =>
   (await page.getByRole('navigation', { name: 'Pages' }).getByRole('link').allInnerTexts()).map((name) => name.trim());
@@ -66,15 +56,13 @@ describe.skipIf(!hasChromium)('access to the console', () => {
 
   it('the console asks for a new token when one expires, and keeps what was typed', async () => {
     await using cleanup = new Cleanup();
-    const jwksFile = await fileWith(cleanup, JSON.stringify({ keys: [publicKey.export({ format: 'jwk' })] }));
-    const auth = { jwksFile, jwtIssuer: 'issuer', jwtAudience: 'zkl' };
+    const auth = await jwtOptions(cleanup);
     const { baseUrl } = await startGuarded(cleanup, { console: 'auto', auth });
     const page = await open(baseUrl, '#/locks');
     await signIn(page, jwtOf('ops'));
     await page.getByRole('searchbox').fill('typed');
 
-    vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 3_600_000, shouldAdvanceTime: true });
-    cleanup.add(() => vi.useRealTimers());
+    expireJwts(cleanup);
     await page.getByRole('dialog').getByText('has expired').waitFor();
     await expectAccessible(page);
     await screenshot(page, 'expired');

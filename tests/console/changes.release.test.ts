@@ -1,17 +1,8 @@
-import type { Client } from '@zkl/client-sdk';
-import type { Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { expectAccessible, expectNoOverflow, hasChromium, screenshot, useChromium } from './harness.js';
-import { button, expectText, setHidden, startConsole } from './tree-support.js';
+import { button, expectText, row, setHidden, startConsole, treeRow, untilWatching } from './tree-support.js';
 import { createAll, createChildren } from './znodes.js';
-
-const row = (page: Page, text: string) => page.getByRole('row').filter({ hasText: text });
-
-/** Writes until the page shows a change, because its watch starts some time after it has loaded. */
-async function untilWatching(page: Page, client: Client, path: string): Promise<void> {
-  await expect.poll(async () => (await client.set(path, 'ready'), row(page, path).count())).toBeGreaterThan(0);
-}
 
 describe.skipIf(!hasChromium)("the console's changes page", () => {
   const open = useChromium();
@@ -62,17 +53,85 @@ describe.skipIf(!hasChromium)("the console's changes page", () => {
     await page.getByRole('heading', { name: '/shop/last', exact: true }).waitFor();
   });
 
+  it('the changes page lists what happened while its tab was hidden, each change once', async () => {
+    await using cleanup = new Cleanup();
+    const { baseUrl, client } = await startConsole(cleanup);
+    await client.create('/a');
+    const page = await open(baseUrl, '#/changes');
+    await untilWatching(page, client, '/a');
+    await client.create('/n0');
+    await row(page, '/n0').waitFor();
+    await setHidden(page, true);
+    for (const path of ['/n1', '/n2', '/n3', '/n4', '/n5']) await client.create(path);
+    await setHidden(page, false);
+    await row(page, '/n5').waitFor();
+    expect(await row(page, '/n').getByRole('link').allTextContents()).toEqual([
+      '/n5',
+      '/n4',
+      '/n3',
+      '/n2',
+      '/n1',
+      '/n0',
+    ]);
+    expect(await row(page, 'missing').count()).toBe(0);
+    // The changes of the hidden time are not part of the current rate.
+    expect(await page.getByRole('heading', { level: 1 }).innerText()).toBe('0 changes per second.');
+  });
+
+  it('the changes page keeps its rows when values are shown, and on the way back from another view', async () => {
+    await using cleanup = new Cleanup();
+    const { baseUrl, client } = await startConsole(cleanup);
+    await client.create('/a');
+    const page = await open(baseUrl, '#/changes');
+    await untilWatching(page, client, '/a');
+    await client.create('/first', 'one');
+    await row(page, '/first').waitFor();
+    await page.getByLabel('Show values').check();
+    await page.getByRole('columnheader', { name: 'Value' }).waitFor();
+    await client.create('/second', 'two');
+    await expectText(row(page, '/second'), 'two');
+    await expectText(row(page, '/first'), 'not loaded');
+
+    await row(page, '/first').getByRole('link').click();
+    await page.getByRole('heading', { name: '/first', exact: true }).waitFor();
+    await client.create('/third', 'three');
+    await page.goBack();
+    await expectText(row(page, '/third'), 'three');
+    await page.getByLabel('Path to watch').fill('/a');
+    await page.keyboard.press('Enter');
+    await page.getByText('No changes yet').waitFor();
+    await page.goBack();
+    await row(page, '/third').waitFor();
+    expect(await row(page, /first|second|third/).count()).toBe(3);
+    await screenshot(page, 'changes-kept');
+    await expectNoOverflow(page, 'changes-kept');
+  });
+
+  it('the changes page reports data that were replaced while it was not shown, and follows the new ones', async () => {
+    await using cleanup = new Cleanup();
+    const { baseUrl, client, server } = await startConsole(cleanup);
+    await client.create('/a');
+    for (let count = 0; count < 200; count++) await client.set('/a', 'old');
+    const page = await open(baseUrl, '#/changes');
+    await untilWatching(page, client, '/a');
+    await page.getByRole('link', { name: 'Tree' }).click();
+    await treeRow(page, 'a').waitFor();
+    const { port } = server.address;
+    await server.stop({ graceful: false });
+    const next = await startConsole(cleanup, { port });
+    await next.client.create('/new');
+    await treeRow(page, 'new').waitFor();
+    await page.goBack();
+    await row(page, 'data was replaced').waitFor();
+    await untilWatching(page, next.client, '/new');
+  });
+
   it('the changes page shows where changes were missed, and reports an invalid path', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl, client } = await startConsole(cleanup, { limits: { historyChangesMax: 100 } });
     await client.create('/a');
     const page = await open(baseUrl, '#/changes');
     await untilWatching(page, client, '/a');
-    await setHidden(page, true);
-    await setHidden(page, false);
-    await row(page, 'this page was hidden').waitFor();
-    await client.create('/b');
-    await untilWatching(page, client, '/b');
 
     // While the page is offline, more changes happen than the change history holds.
     await page.context().setOffline(true);

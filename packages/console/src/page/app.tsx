@@ -3,13 +3,14 @@ import { clock } from './format.js';
 import { Failures } from './ui/failures.js';
 import { Logo } from './ui/icon.js';
 import { leadership } from './frame/cluster-state.js';
-import { identity, refusal } from './frame/connection.js';
+import { caller, identity, refusal } from './frame/connection.js';
 import { isProxied } from './frame/credentials.js';
 import { Header } from './header.js';
 import { outage, type Outage } from './frame/heartbeat.js';
 import { PAGES } from './pages.js';
 import { route } from './frame/router.js';
 import { SignInDialog, SignInPage } from './frame/sign-in.js';
+import { signOut } from './sign-out.js';
 
 const NEEDS_LINK = 'Open the link that zkl console has printed last. Each link works once.';
 
@@ -20,14 +21,14 @@ export function App() {
   const isRefused = refusal.value !== undefined;
   useEffect(() => setSigningIn(isRefused && page !== undefined), [isRefused]);
   if (identity.value === undefined && !isRefused) return outage.value ? <Unavailable {...outage.value} /> : null;
-  if (page === undefined) return <SignInPage />;
+  if (page === undefined) return <SignInPage onSignOut={signOut} />;
   return (
     <>
       <Title page={page.name} />
       <Header pages={pages} current={page} onSignIn={() => setSigningIn(true)} />
       <Banner onSignIn={() => setSigningIn(true)} />
       <Failures />
-      <page.View />
+      <page.View key={caller.value} />
       {isSigningIn && <SignInDialog onClose={() => setSigningIn(false)} />}
     </>
   );

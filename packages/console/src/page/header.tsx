@@ -4,10 +4,11 @@ import { escapeControls } from './format.js';
 import { Icon, Logo } from './ui/icon.js';
 import { leadership, overview } from './frame/cluster-state.js';
 import { identity } from './frame/connection.js';
-import { isProxied, signOut } from './frame/credentials.js';
+import { isProxied } from './frame/credentials.js';
 import { outage } from './frame/heartbeat.js';
 import { linkTo } from './frame/links.js';
 import type { Page } from './pages.js';
+import { signOut } from './sign-out.js';
 
 interface HeaderProps {
   readonly pages: readonly Page[];

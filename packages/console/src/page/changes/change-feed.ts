@@ -36,12 +36,18 @@ export class ChangeFeed {
   readonly #entries: FeedEntry[] = [];
   #total = 0;
   /** Oldest first. The last one is the current interval. */
-  readonly #intervals: Interval[];
+  #intervals: Interval[] = [];
   /** The sum of all intervals. */
   readonly #byParent = new Map<string, number>();
 
   constructor(nowMs: number) {
+    this.resetRates(nowMs);
+  }
+
+  /** Forgets the counts, and keeps the entries. */
+  resetRates(nowMs: number): void {
     this.#intervals = [{ startMs: nowMs, byParent: new Map(), total: 0 }];
+    this.#byParent.clear();
   }
 
   add({ type, path, zxid, data, previousData }: ChangeEvent, atMs: number): void {

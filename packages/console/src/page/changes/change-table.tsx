@@ -79,13 +79,19 @@ function ChangeRow({ entry, index, withValues }: ChangeRowProps) {
           <span role="cell">
             <PathLink path={entry.path} />
           </span>
-          {withValues && (
-            <code role="cell">
-              {entry.before !== '' && <del>{entry.before}</del>} {entry.after !== '' && <ins>{entry.after}</ins>}
-            </code>
-          )}
+          {withValues && <ValueCell before={entry.before} after={entry.after} />}
         </>
       )}
     </div>
+  );
+}
+
+function ValueCell({ before, after }: { readonly before: string; readonly after: string }) {
+  // The change was received while values were not shown.
+  if (before === '' && after === '') return <small role="cell">not loaded</small>;
+  return (
+    <code role="cell">
+      {before !== '' && <del>{before}</del>} {after !== '' && <ins>{after}</ins>}
+    </code>
   );
 }

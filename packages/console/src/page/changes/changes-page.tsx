@@ -1,7 +1,8 @@
+import { signal } from '@preact/signals';
 import { Pause, Play } from 'lucide';
 import { useState } from 'preact/hooks';
 import { count, escapeControls } from '../format.js';
-import { may, readableRoots } from '../frame/connection.js';
+import { may, readableRoots, refusal } from '../frame/connection.js';
 import { outage } from '../frame/heartbeat.js';
 import { linkTo } from '../frame/links.js';
 import { navigate, route } from '../frame/router.js';
@@ -14,17 +15,19 @@ import { useFeed } from './use-feed.js';
 const rate = (perSecond: number): string =>
   perSecond > 0 && perSecond < 9.95 ? perSecond.toFixed(1) : count(Math.round(perSecond));
 
+/** It outlives the view, as the rows do. */
+const chosenValues = signal<boolean | undefined>(undefined);
+
 /** The live changes at and below a path. */
 export function ChangesPage() {
   const { path } = route.value;
-  const [chosenValues, chooseValues] = useState<boolean>();
   // The values of the whole tree can be much traffic.
-  const withValues = chosenValues ?? path !== '/';
+  const withValues = chosenValues.value ?? path !== '/';
   const paths = may('read', path) ? [path] : readableRoots.value.filter((root) => isWithin(root, path));
   const live = useFeed(paths, withValues);
   // Pausing freezes only the display, so the list has no gap afterwards.
   const [paused, setPaused] = useState<{ readonly key: string; readonly feed: FeedSnapshot }>();
-  const key = [withValues, ...paths].join('\n');
+  const key = paths.join('\n');
   const isPaused = paused?.key === key;
   const feed = isPaused ? paused.feed : live;
   const pause = (): void => setPaused({ key, feed });
@@ -39,15 +42,19 @@ export function ChangesPage() {
       <div class="head">
         <div>
           <h1>
-            {isPaused ? 'Paused.' : outage.value ? 'Disconnected.' : `${rate(feed.perSecond)} changes per second.`}
+            {isPaused
+              ? 'Paused.'
+              : outage.value || refusal.value
+                ? 'Disconnected.'
+                : `${rate(feed.perSecond)} changes per second.`}
           </h1>
           <p class={problem === undefined ? 'lead' : 'lead bad'}>
             {problem ??
-              `Changes at and below ${paths.map(escapeControls).join(', ')} since you opened this page: up to ${count(ENTRIES_MAX)}, newest first.`}
+              `Changes at and below ${paths.map(escapeControls).join(', ')} since you first opened this list: up to ${count(ENTRIES_MAX)}, newest first.`}
           </p>
         </div>
         <label class="check">
-          <input type="checkbox" checked={withValues} onChange={() => chooseValues(!withValues)} /> Show values
+          <input type="checkbox" checked={withValues} onChange={() => (chosenValues.value = !withValues)} /> Show values
         </label>
         <form onSubmit={submit}>
           <input

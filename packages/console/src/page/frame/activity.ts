@@ -69,9 +69,11 @@ export function repeat(step: Poll<unknown>, interval: Interval): () => void {
 export interface Polled<T> {
   /** The last result. It is kept when a later call fails, and until the first for new `keys`. */
   readonly value?: T;
-  /** Set if the last call failed. */
+  /** Set if the last call failed, or if the credentials are refused before the first result. */
   readonly error?: unknown;
 }
+
+const REFUSED = new Error('Your credentials are refused. Sign in again.');
 
 /** Polls while the component is mounted, and starts again when one of `keys` changes. */
 export function usePolled<T>(read: Poll<T>, interval: Interval, keys: readonly unknown[]): Polled<T> {
@@ -84,5 +86,5 @@ export function usePolled<T>(read: Poll<T>, interval: Interval, keys: readonly u
       );
     return repeat(step, interval);
   }, keys);
-  return state;
+  return refusal.value !== undefined && state.value === undefined ? { error: REFUSED } : state;
 }

@@ -15,6 +15,8 @@ export const client = signal<Client>(connect(undefined));
 /** The last identity that the server accepted; undefined before the first. */
 export const identity = signal<Identity | undefined>(undefined);
 
+export const caller = computed(() => identity.value?.caller);
+
 /** Why the server refuses the credentials, for example because the token has expired. */
 export const refusal = signal<string | undefined>(undefined);
 
@@ -38,10 +40,25 @@ export function adoptClient(next: Client): void {
   void previous.close();
 }
 
+/** Whether the page may hold what only another caller than `next` is allowed to read. */
+export const isOtherCaller = (next: string): boolean => ![undefined, 'anyone', next].includes(caller.peek());
+
+let isReloading = false;
+
+/** Reloads the page, so that nothing that the caller has read stays in memory. */
+export function forgetCaller(): void {
+  isReloading = true;
+  identity.value = undefined;
+  location.reload();
+}
+
 /**
  * Records a response to `whoami`. Subscribers are notified only if the caller or a right changed.
  */
 export function recordIdentity(next: Identity): void {
+  if (isReloading) return;
+  // A proxy, `zkl console` or a new policy can change the caller without a sign-in.
+  if (next.caller !== '' && isOtherCaller(next.caller)) return forgetCaller();
   const key = (one: Identity | undefined): string => JSON.stringify({ ...one, tokenHoldsMs: 0 });
   batch(() => {
     refusal.value = next.caller === '' ? next.note : undefined;

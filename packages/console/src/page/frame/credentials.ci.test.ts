@@ -1,3 +1,4 @@
+import type { Identity } from '@zkl/client-sdk/web';
 import { afterEach, expect, it, vi } from 'vitest';
 
 afterEach(() => {
@@ -19,17 +20,24 @@ async function load(url: string, openStorage: () => object) {
 }
 
 it('keeps the token and the drafts of another cluster on the same origin when signing out', async () => {
-  const other = { 'zkl-token /prod/console/': 'token', 'zkl-draft /prod/console/ /a': '1 typed' };
+  const other = { 'zkl-token /prod/console/': 'token', 'zkl-draft /prod/console/ "ops" /a': '1 typed' };
   const items: Record<string, string> = {
     ...other,
     'zkl-token /test/console/': 'token',
-    'zkl-draft /test/console/ /a': '1 typed',
+    'zkl-draft /test/console/ "ops" /a': '1 typed',
   };
   Object.setPrototypeOf(items, {
+    get length() {
+      return Object.keys(items).length;
+    },
+    key: (index: number) => Object.keys(items)[index],
     getItem: (key: string) => items[key] ?? null,
     removeItem: (key: string) => Reflect.deleteProperty(items, key),
   });
-  const { signOut } = await load('http://127.0.0.1/test/console/', () => items);
+  await load('http://127.0.0.1/test/console/', () => items);
+  const { signOut } = await import('../sign-out.js');
+  (await import('./connection.js')).recordIdentity({ caller: 'ops' } as Identity);
+  vi.stubGlobal('confirm', () => true);
   signOut();
   expect({ ...items }).toEqual(other);
 });

@@ -1,7 +1,8 @@
 /** Signing in and out. A token is kept in memory, or on request in `sessionStorage`. */
 import { batch } from '@preact/signals';
-import { adoptClient, connect, identity, recordIdentity } from './connection.js';
-import { DRAFT_KEY_PREFIX, originStorage, tabStorage, TOKEN_KEY } from './storage.js';
+import type { Client } from '@zkl/client-sdk/web';
+import { adoptClient, caller, connect, forgetCaller, isOtherCaller, recordIdentity } from './connection.js';
+import { originStorage, tabStorage, TOKEN_KEY } from './storage.js';
 
 /**
  * The secret of `zkl console` is worthless once that process has ended, so it may outlive the tab.
@@ -51,20 +52,28 @@ export async function restoreCredentials(): Promise<void> {
   if (token) adoptClient(connect(token));
 }
 
+function connectAs(token: string): Client {
+  try {
+    return connect(token);
+  } catch (cause) {
+    throw new Error('This is not a token. Paste only the token, without spaces or other text.', {
+      cause,
+    });
+  }
+}
+
 /**
  * Switches to a token, if the server accepts it.
  *
  * @throws An error for the user if the token is refused.
  */
 export async function signIn(token: string, { keep }: { readonly keep: boolean }): Promise<void> {
-  const next = connect(token);
+  const next = connectAs(token);
   try {
     const found = await next.cluster.whoami();
     if (found.caller === '') throw new Error(`The token was refused: ${found.note}`);
-    // The page still shows what the previous caller has read.
-    const previous = identity.peek()?.caller ?? 'anyone';
-    if (previous !== 'anyone' && previous !== found.caller)
-      throw new Error(`This token belongs to ${found.caller}, not to ${previous}. Sign out to change the caller.`);
+    if (isOtherCaller(found.caller))
+      throw new Error(`This token belongs to ${found.caller}, not to ${caller.peek()}. Sign out to change the caller.`);
     if (keep) tabStorage?.setItem(TOKEN_KEY, token);
     else tabStorage?.removeItem(TOKEN_KEY);
     batch(() => {
@@ -77,10 +86,8 @@ export async function signIn(token: string, { keep }: { readonly keep: boolean }
   }
 }
 
-/** Reloads the page, so that nothing that the caller has read stays in memory. */
-export function signOut(): void {
-  const drafts = Object.keys(tabStorage ?? {}).filter((key) => key.startsWith(DRAFT_KEY_PREFIX));
-  for (const key of [TOKEN_KEY, ...drafts]) tabStorage?.removeItem(key);
+export function forgetCredentials(): void {
+  tabStorage?.removeItem(TOKEN_KEY);
   originStorage?.removeItem(SECRET_KEY);
-  location.reload();
+  forgetCaller();
 }

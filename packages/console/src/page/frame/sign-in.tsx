@@ -1,23 +1,23 @@
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { escapeControls, messageOf } from '../format.js';
 import { Logo } from '../ui/icon.js';
-import { identity, refusal } from './connection.js';
-import { acceptsTokens, isProxied, signIn, signOut } from './credentials.js';
+import { caller, refusal } from './connection.js';
+import { acceptsTokens, isProxied, signIn } from './credentials.js';
 
 /** Shown instead of the console while the caller may use no page. */
-export function SignInPage() {
-  const caller = identity.value?.caller ?? 'anyone';
+export function SignInPage({ onSignOut }: { readonly onSignOut: () => void }) {
+  const name = caller.value ?? 'anyone';
   return (
     <main class="sign-in">
       <div class="card">
         <Logo />
         <h1>Sign in to {location.host}</h1>
-        {caller === 'anyone' ? (
+        {name === 'anyone' ? (
           <TokenForm />
         ) : (
-          <p>The access policy allows {escapeControls(caller)} neither to read a znode nor to observe the cluster.</p>
+          <p>The access policy allows {escapeControls(name)} neither to read a znode nor to observe the cluster.</p>
         )}
-        {(caller !== 'anyone' || isProxied()) && <button onClick={signOut}>Sign out</button>}
+        {(name !== 'anyone' || isProxied()) && <button onClick={onSignOut}>Sign out</button>}
       </div>
     </main>
   );

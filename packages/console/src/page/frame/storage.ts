@@ -13,4 +13,4 @@ export const originStorage = openStorage(() => localStorage);
 
 // A proxy can serve several clusters from one origin, so these keys contain the path prefix.
 export const TOKEN_KEY = `zkl-token ${location.pathname}`;
-export const DRAFT_KEY_PREFIX = `zkl-draft ${location.pathname} `;
+export const draftKeyPrefix = (caller: string): string => `zkl-draft ${location.pathname} ${JSON.stringify(caller)} `;

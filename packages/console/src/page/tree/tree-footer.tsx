@@ -1,5 +1,5 @@
 import { escapeControls, plural } from '../format.js';
-import { may } from '../frame/connection.js';
+import { may, refusal } from '../frame/connection.js';
 import { outage } from '../frame/heartbeat.js';
 import { linkTo } from '../frame/links.js';
 import { route } from '../frame/router.js';
@@ -15,7 +15,7 @@ export interface TreeFooterProps {
 /** Says whether the tree is up to date, and links to the unsaved drafts in turn. */
 export function TreeFooter({ rowCount, isLoading, state }: TreeFooterProps) {
   const [tone, status] =
-    state === 'failed' || outage.value !== undefined
+    state === 'failed' || outage.value !== undefined || refusal.value !== undefined
       ? ['bad', 'Disconnected: may be stale']
       : state === 'no-leader'
         ? ['warn', 'No leader: may be stale']

@@ -1,6 +1,6 @@
 import { effect, signal, untracked } from '@preact/signals';
+import type { Client, WatchEvent, WatchOptions } from '@zkl/client-sdk/web';
 import { updateMode } from '../frame/activity.js';
-import type { WatchChanges } from './child-list.js';
 
 /**
  * A page that must not hold a connection opens its watches for a part of each period. The client
@@ -23,18 +23,30 @@ effect(() => {
   return () => clearTimeout(timer);
 });
 
+/** The zxid up to which a watch has reported all changes; undefined before it has started. */
+export interface WatchPosition {
+  zxid: bigint | undefined;
+}
+
 /**
  * A watch that follows the page's update mode, and resumes from its position after each pause.
  * Missed changes are reported as a `reset` without a snapshot, which could have 64 MiB.
+ *
+ * @param position - Is updated whenever the watch closes, so that another call can resume from it.
  */
-export const watchChanges: WatchChanges = (client, path, { signal: stop, ...options }, onEvent) => {
-  let from = options.from;
+export function watchChanges(
+  client: Client,
+  path: string,
+  { signal: stop, ...options }: WatchOptions & { readonly signal: AbortSignal },
+  onEvent: (event: WatchEvent) => void,
+  position: WatchPosition = { zxid: options.from },
+): Promise<void> {
   let dispose: (() => void) | undefined;
   return new Promise<void>((resolve, reject) => {
     if (stop.aborted) return resolve();
     stop.addEventListener('abort', () => resolve());
     const open = (): (() => void) => {
-      const watch = client.watch(path, { ...options, from, reportGaps: true });
+      const watch = client.watch(path, { ...options, from: position.zxid, reportGaps: true });
       let isOpen = true;
       watch
         .forEach((event) => {
@@ -43,15 +55,15 @@ export const watchChanges: WatchChanges = (client, path, { signal: stop, ...opti
         .catch(reject);
       // `forEach` reports the errors that end the watch.
       watch.ready().then(
-        (zxid) => (from ??= zxid),
+        (zxid) => (position.zxid ??= zxid),
         () => undefined,
       );
       return () => {
         isOpen = false;
-        if (watch.zxid > 0n) from = watch.zxid;
+        if (watch.zxid > 0n) position.zxid = watch.zxid;
         watch.close();
       };
     };
     dispose = effect(() => (areWatchesOpen.value ? untracked(open) : undefined));
   }).finally(() => dispose?.());
-};
+}

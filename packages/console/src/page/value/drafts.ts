@@ -1,12 +1,16 @@
-/** The unsaved values of this browser tab. */
-import { signal } from '@preact/signals';
-import { DRAFT_KEY_PREFIX, tabStorage } from '../frame/storage.js';
+/** The unsaved values of the current caller in this browser tab. */
+import { computed, signal } from '@preact/signals';
+import { caller } from '../frame/connection.js';
+import { draftKeyPrefix, tabStorage } from '../frame/storage.js';
 import { DraftStore, type Draft } from './draft-store.js';
 
-const store = new DraftStore(tabStorage, DRAFT_KEY_PREFIX);
+const store = computed(() =>
+  caller.value === undefined ? new DraftStore(undefined, '') : new DraftStore(tabStorage, draftKeyPrefix(caller.value)),
+);
 const revision = signal(0);
 
-export const draftPaths = signal<readonly string[]>(store.paths);
+export const draftPaths = signal<readonly string[]>([]);
+store.subscribe(({ paths }) => (draftPaths.value = paths));
 
 // The session storage does not outlive the tab.
 addEventListener('beforeunload', (event) => {
@@ -16,14 +20,14 @@ addEventListener('beforeunload', (event) => {
 /** A component that calls this renders again when a draft changes. */
 export function draftOf(path: string): (Draft & { readonly isStored: boolean }) | undefined {
   void revision.value;
-  const draft = store.get(path);
-  return draft && { ...draft, isStored: store.isStored(path) };
+  const draft = store.value.get(path);
+  return draft && { ...draft, isStored: store.value.isStored(path) };
 }
 
 /** Undefined discards the draft. */
 export function setDraft(path: string, draft: Draft | undefined): void {
-  if (draft === undefined) store.delete(path);
-  else store.set(path, draft);
+  if (draft === undefined) store.value.delete(path);
+  else store.value.set(path, draft);
   revision.value++;
-  if (store.paths.length !== draftPaths.value.length) draftPaths.value = store.paths;
+  if (store.value.paths.length !== draftPaths.value.length) draftPaths.value = store.value.paths;
 }
