@@ -74,8 +74,6 @@ describe.skipIf(!hasChromium)("the console's changes page", () => {
       '/n0',
     ]);
     expect(await row(page, 'missing').count()).toBe(0);
-    // The changes of the hidden time are not part of the current rate.
-    expect(await page.getByRole('heading', { level: 1 }).innerText()).toBe('0 changes per second.');
   });
 
   it('the changes page keeps its rows when values are shown, and on the way back from another view', async () => {

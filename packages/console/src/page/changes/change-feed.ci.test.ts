@@ -39,6 +39,18 @@ describe('ChangeFeed', () => {
     expect(feed.snapshot(3 * RATE_WINDOW_MS)).toMatchObject({ perSecond: 0, busiest: [] });
   });
 
+  it('keeps its entries when the rates are reset', () => {
+    const feed = new ChangeFeed(0);
+    feed.add(change('/old/a'), 0);
+    feed.resetRates(60_000);
+    feed.add(change('/new/a'), 0);
+    expect(feed.snapshot(62_000)).toMatchObject({
+      entries: [{ path: '/new/a' }, { path: '/old/a' }],
+      perSecond: 0.5,
+      busiest: [{ path: '/new' }],
+    });
+  });
+
   it('counts a limited number of parents, but every change', () => {
     const feed = new ChangeFeed(0);
     for (let index = 0; index < PARENTS_MAX; index++) feed.add(change(`/${index}/a`), 0);

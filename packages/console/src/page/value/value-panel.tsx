@@ -47,7 +47,7 @@ function useProblem(valueBytesMax: number) {
   const [problem, setProblem] = useState<string>();
   // The size comes first, because the review's syntax check takes seconds for a megabyte of YAML.
   const acceptSize = (bytes: number): boolean => {
-    const sizes = `The value has ${count(bytes)} bytes, and the cluster's limit is ${count(valueBytesMax)}.`;
+    const sizes = `The new value has ${count(bytes)} bytes, and the cluster's limit is ${count(valueBytesMax)}.`;
     setProblem(bytes > valueBytesMax ? `${sizes} Nothing was written.` : undefined);
     return bytes <= valueBytesMax;
   };
