@@ -19,7 +19,7 @@ const HOST = `
   globalThis.fetch = async () => {
     print('shipping');
     if (freezeAt === 'holding') freeze();
-    return { status: 200 };
+    return { ok: true, status: 200 };
   };
   const request = () => handler({ order: 7 }).catch((error) => (error.name === 'ZklError' ? error.code : error.name));
   print('first: ' + (await request()));
