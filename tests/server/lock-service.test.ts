@@ -169,7 +169,7 @@ describe('LockService', () => {
     [{ id: 'worker-1' }, 'random UUID'],
     [{ id: 'x'.repeat(22), data: Buffer.from('x'.repeat(30)) }, 'must not appear'],
     [{ path: '/' }, 'root'],
-    [{ path: '/bad/' }, 'path is not allowed'],
+    [{ path: '/bad/' }, 'path ends with /'],
     [{ path: '/bad'.repeat(70) }, 'Create its parent'],
     [{ data: new Uint8Array(4_097) }, 'limit is 4096'],
   ])('refuses bad request %#', async (change, message) => {

@@ -208,6 +208,7 @@ export type {
   WatchScope,
 } from './operations.js';
 export { nameHash, nameHashStep, PathScanner, type Name } from './path-scanner.js';
+export { findPathProblem } from './path-problem.js';
 export { isValidPath } from './paths.js';
 export { checkKeyPair, pemBlocks, pemText, readCertificates, readPrivateKey } from './pem.js';
 export { LOCK_ENTRY_PREFIX } from './replies.js';

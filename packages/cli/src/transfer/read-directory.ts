@@ -127,7 +127,7 @@ class DirectoryReader {
     if (name !== name.normalize()) onRemark('decomposed', path.slice(1));
     const problem = findPathProblem(toAbsolute(root, path));
     if (problem === undefined) return true;
-    const hint = 'Rename the file. A name must be UTF-8, without control characters, emoji or private-use characters.';
+    const hint = 'Rename the file. Its name must be UTF-8.';
     throw this.#invalid(path, `cannot be a znode, because its path ${problem}`, hint);
   }
 

@@ -1,4 +1,4 @@
-export { findPathProblem } from '../base/options/path.js';
+export { findPathProblem } from '@zkl/wire';
 export { missingClientsNotes, type ClientList, type ClientUsage } from './clients.js';
 export { clockNotes } from './clock-notes.js';
 export { findDeadlocks } from './deadlocks.js';

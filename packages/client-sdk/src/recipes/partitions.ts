@@ -6,9 +6,10 @@
  * assignment and stores it as the data of `<path>/workers`, which all workers watch. A worker runs
  * the handler of an assigned partition while it holds the lock `<path>/partitions/<name>`.
  */
+import { findPathProblem } from '@zkl/wire';
 import type { Client } from '../client/api/client.js';
 import { checkArguments, checkCallOptions, checkClient } from '../base/options/call-arguments.js';
-import { findPathProblem, requirePath } from '../base/options/path.js';
+import { requirePath } from '../base/options/path.js';
 import { badArguments, onlyKnown, show, wholeNumber } from '../base/options/validate.js';
 import { renewedSessions } from './internal/renewed-sessions.js';
 import { bindContext } from '../base/async-context.js';

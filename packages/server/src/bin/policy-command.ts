@@ -1,4 +1,4 @@
-import { isValidPath } from '@zkl/wire';
+import { findPathProblem } from '@zkl/wire';
 import type { Command } from 'commander';
 import { ANYONE } from '../security/auth/caller.js';
 import { policyWarnings, explain } from '../security/auth/explain.js';
@@ -37,12 +37,8 @@ export function addPolicyCommands(program: Command): void {
           `--caller ${caller}: ${file} has no such caller; it defines ${names.join(', ')}`,
         );
       }
-      if (!isValidPath(path, false)) {
-        throw new ServerError(
-          'CONFIGURATION',
-          `--path ${path}: a path must start with a slash, and must not have an empty, "." or ".." segment`,
-        );
-      }
+      const problem = findPathProblem(path);
+      if (problem !== undefined) throw new ServerError('CONFIGURATION', `--path ${path} ${problem}`);
       console.log(explain(policy, caller, path).join('\n'));
       if (!policy.content.enforce) console.log('The policy has "enforce: false", so no call is rejected yet.');
     });

@@ -2,9 +2,10 @@
  * The znodes of a job. While an attempt runs, only its runner and `cancel` write the record. Other
  * commands create and delete children, so they cannot make the record of a running job fail.
  */
+import { findPathProblem } from '@zkl/wire';
 import type { CallOptions } from '../../base/api/call-options.js';
 import type { Child, Stat } from '../../base/api/results.js';
-import { findPathProblem, requirePath } from '../../base/options/path.js';
+import { requirePath } from '../../base/options/path.js';
 import { badArguments, show } from '../../base/options/validate.js';
 import type { Calls } from '../../client/api/calls.js';
 import { decodeText } from '../../engine/codec/data.js';

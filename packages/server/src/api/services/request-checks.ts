@@ -1,4 +1,5 @@
 import { isValidPath, type Command } from '@zkl/state-machine';
+import { findPathProblem } from '@zkl/wire';
 import { rejected, shownPath, type Failure } from '../../base/failure.js';
 
 /**
@@ -28,8 +29,6 @@ export function valueFailure(
  */
 export function pathFailure(path: string, sequential: boolean): Failure | undefined {
   if (isValidPath(path, sequential)) return undefined;
-  return rejected('BAD_ARGUMENTS', { path: shownPath(path), message: PATH_RULES });
+  const problem = findPathProblem(path, sequential) ?? 'is too long for a sequence number';
+  return rejected('BAD_ARGUMENTS', { path: shownPath(path), message: `The path ${problem}.` });
 }
-
-const PATH_RULES =
-  'The path is not allowed: a path must start with a slash, must not end with one, must have no empty, . or .. segment and no control characters, and may have at most 16,000 bytes and 2,048 segments.';

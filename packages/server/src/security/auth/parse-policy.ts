@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
 import { noBreakSpaceHint } from '@zkl/console/internal';
 import { yamlSteps } from '@zkl/console/syntax';
-import { isValidPath } from '@zkl/wire';
+import { findPathProblem } from '@zkl/wire';
 import { ServerError } from '../../base/server-error.js';
 import { ANYONE, type Grant, type PathGrant } from './caller.js';
 import { CREDENTIAL_KINDS, Policy, type CredentialKind } from './policy.js';
@@ -190,6 +190,5 @@ function fieldOf({ line }: YamlNode, fields: Map<string, YamlNode>, key: string)
 
 function pathProblem(path: string): string | undefined {
   if (path.includes('*')) return 'contains a wildcard: remove it, because a grant already covers the whole subtree';
-  if (isValidPath(path, false)) return undefined;
-  return 'is not valid: a path starts with a slash, does not end with one, and has no empty, "." or ".." segment';
+  return findPathProblem(path);
 }

@@ -36,7 +36,7 @@ describe('a policy file', () => {
     ['groups: { g: [constructor] }', '"constructor" is not a caller'],
     ['groups: { g: &x [anyone], h: *x }', 'aliases are not supported'],
     [grant('to: anyone, path: /a/*, allow: read'), ':2: the path "/a/*" contains a wildcard'],
-    [grant('to: anyone, path: /a/, allow: read'), 'does not end with one'],
+    [grant('to: anyone, path: /a/, allow: read'), 'the path "/a/" ends with /'],
     [grant('to: anyone, allow: read'), '"path" is missing'],
     [grant('path: /, allow: read'), '"to" is missing'],
     [grant('to: anyone, path: /, allow: []'), 'a grant only adds rights'],
