@@ -2,6 +2,7 @@
  * How the command line and the console decide what is wrong with a cluster. This entry may change
  * in any release. It is separate from `internal.ts`, so that adapters do not bundle its texts.
  */
+export { findHeldLock } from './inspect/held-lock.js';
 export { pageOf, PROBLEMS, type ProblemName } from './inspect/problems/catalog.js';
 export type { ClusterFacts, MemberFacts } from './inspect/problems/facts.js';
 export { notCheckedOf, type NotChecked } from './inspect/problems/not-checked.js';
@@ -11,3 +12,4 @@ export { problemsOf, type Problem } from './inspect/problems/problems-of.js';
 export { readDataFacts, readOverview, type FullOverview } from './inspect/problems/read-facts.js';
 export { THRESHOLDS } from './inspect/problems/thresholds.js';
 export { INVISIBLE, shellWord } from './inspect/shell-word.js';
+export { partsOf } from './transport/errors/parts-of.js';
