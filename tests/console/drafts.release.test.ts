@@ -64,7 +64,7 @@ describe.skipIf(!hasChromium)('a draft in the console', () => {
     await button(page, 'Review and save').click();
     await button(dialog(page), 'Save').click();
     await dialog(page)
-      .getByText(/Nothing was written|The outcome is unknown/)
+      .getByText(/Nothing was changed|The outcome is unknown/)
       .waitFor();
     expect(await dialog(page).innerText()).not.toContain('endpoints');
     await page.getByText('this server is unreachable').waitFor();

@@ -228,7 +228,7 @@ describe.skipIf(!hasChromium)("the console's value page", () => {
     expect((await client.quota('/app')).quota).toEqual({ countHard: 1_000 });
   });
 
-  it("the console warns before it deletes a lock holder's znode, alone or with its subtree", async () => {
+  it("the console warns before it deletes a lock holder's znode, and deletes its subtree only once it is gone", async () => {
     await using cleanup = new Cleanup();
     const { baseUrl, client } = await startConsole(cleanup);
     await createAll(client, { '/locks/orders': null });
@@ -248,9 +248,11 @@ describe.skipIf(!hasChromium)("the console's value page", () => {
     await button(page, 'Delete').click();
     await expectText(dialog(page), 'The lock /locks/orders is held');
     await expectText(dialog(page), '2 at the moment');
+    await screenshot(page, 'value-delete-subtree');
+    await session.close();
+    await dialog(page).getByText('is held').waitFor({ state: 'detached' });
     expect(await button(dialog(page), 'Delete').isDisabled()).toBe(true);
     await dialog(page).getByRole('textbox').fill('locks');
-    await screenshot(page, 'value-delete-subtree');
     await confirm(page, 'Delete');
     expect(await client.exists('/locks')).toBeUndefined();
   });

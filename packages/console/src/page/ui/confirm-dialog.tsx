@@ -1,7 +1,7 @@
 import { Terminal } from 'lucide';
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { escapeControls, messageOf } from '../format.js';
+import { escapeControls, failureOf } from '../format.js';
 import { reportFailure } from './failures.js';
 import { Icon } from './icon.js';
 
@@ -36,8 +36,8 @@ export function ConfirmDialog(props: ConfirmDialogProps) {
     if (state.isBusy) return;
     setState({ isBusy: true });
     props.onConfirm(new FormData(event.target as HTMLFormElement)).then(close, (error) => {
-      if (dialog.current?.open) setState({ problem: messageOf(error) });
-      else reportFailure(`${title}: ${messageOf(error)}`);
+      if (dialog.current?.open) setState({ problem: failureOf(error) });
+      else reportFailure(`${title}: ${failureOf(error)}`);
     });
   };
   return (

@@ -8,9 +8,7 @@ import { draftOf, setDraft } from './drafts.js';
 /** Asks for the name of a new child, and starts a draft for it. The znode is created on saving. */
 export function ChildDialog({ path, onClose }: { readonly path: string; readonly onClose: () => void }) {
   const start = async (form: FormData): Promise<void> => {
-    const name = form.get('name') as string;
-    if (name.includes('/')) throw new Error('A name cannot contain a slash. Create one level at a time.');
-    const child = childOf(path, name);
+    const child = childOf(path, form.get('name') as string);
     // This also validates the name.
     if ((await client.value.exists(child, LOCAL)) !== undefined) throw new Error(`${child} already exists.`);
     if (draftOf(child) === undefined) setDraft(child, { text: '', baseMzxid: undefined });

@@ -17,7 +17,7 @@ describe('shellWord', () => {
 });
 
 describe('the command of a write', () => {
-  const persistent = { mode: 'persistent', sequential: false } as const;
+  const persistent = { mode: 'persistent', sequential: false, parents: [] } as const;
 
   it.each([
     [setCommand('/a b', encodeText("it's"), 3n), "zkl set '/a b' 'it'\\''s' --if-mzxid 0x3"],
@@ -30,9 +30,10 @@ describe('the command of a write', () => {
     [createCommand('/a', null, persistent), 'zkl create /a'],
     [createCommand('/a', null, { ...persistent, mode: 'container' }), 'zkl create /a --container'],
     [
-      createCommand('/a', encodeText('x'), { mode: 'ttl', ttlMs: 1_500, sequential: true }),
+      createCommand('/a', encodeText('x'), { mode: 'ttl', ttlMs: 1_500, sequential: true, parents: [] }),
       'zkl create /a x --sequential --ttl 1500ms',
     ],
+    [createCommand('/a/b', null, { ...persistent, parents: ['/a'] }), 'zkl create /a/b --parents'],
     [deleteCommand('/a', 1n, true), 'zkl delete -R /a --if-mzxid 0x1'],
     [quotaCommand('/a', { countHard: 0, bytesSoft: 5 }), 'zkl quota set /a --count-hard 0 --bytes-soft 5'],
     [quotaCommand('/a', null), 'zkl quota remove /a'],

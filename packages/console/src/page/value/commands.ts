@@ -26,8 +26,9 @@ export function setCommand(path: string, data: Uint8Array | null, mzxid: bigint,
 }
 
 export function createCommand(path: string, data: Uint8Array | null, settings: CreateSettings): string {
-  const { mode, ttlMs, sequential } = settings;
+  const { mode, ttlMs, sequential, parents } = settings;
   const flags = [
+    ...(parents.length > 0 ? ['--parents'] : []),
     ...(sequential ? ['--sequential'] : []),
     ...(mode === 'container' ? ['--container'] : []),
     ...(ttlMs === undefined ? [] : ['--ttl', ttlMs % 1_000 === 0 ? `${ttlMs / 1_000}s` : `${ttlMs}ms`]),
@@ -37,6 +38,10 @@ export function createCommand(path: string, data: Uint8Array | null, settings: C
 
 export function deleteCommand(path: string, mzxid: bigint, isRecursive: boolean): string {
   return command('delete', ...(isRecursive ? ['-R'] : []), path, '--if-mzxid', hex(mzxid));
+}
+
+export function undoCommand(path: string): string {
+  return command('undo', path);
 }
 
 /** @param parent - Undefined for the default path. */

@@ -1,5 +1,4 @@
-import { Inspector, type LockInfo } from '@zkl/client-sdk/inspect';
-import { isZklError, type Client } from '@zkl/client-sdk/web';
+import { findHeldLock } from '@zkl/client-sdk/internal/problems';
 import { useState } from 'preact/hooks';
 import { count, escapeControls, hex, plural } from '../format.js';
 import { usePolled } from '../frame/activity.js';
@@ -10,7 +9,7 @@ import { ConfirmDialog } from '../ui/confirm-dialog.js';
 import { deleteCommand } from './commands.js';
 import { deleteZnode, type Znode } from './writes.js';
 
-const LOCK_PAGES_MAX = 5;
+const POLL_MS = 3_000;
 const TWO_HOLDERS =
   'The next waiter would acquire the lock while the holder may still be working: two holders at once.';
 
@@ -19,16 +18,9 @@ const PROBLEMS = {
   unknown: 'The outcome is unknown: the znode may have been deleted, or may still be. You can try again.',
 } as const;
 
-/** A lock in the subtree, null if it has none, or undefined if that is unknown. */
-async function findHeldLock(from: Client, path: string, signal: AbortSignal): Promise<LockInfo | null | undefined> {
-  let cursor: string | undefined;
-  for (let page = 0; page < LOCK_PAGES_MAX; page++) {
-    const { locks, next } = await new Inspector(from).listLocks(path, { cursor, signal, entriesMax: 1 });
-    if (locks.length > 0 || next === undefined) return locks[0] ?? null;
-    cursor = next;
-  }
-  return undefined;
-}
+const heldText = (lock: string): string =>
+  `The lock ${escapeControls(lock)} is held, and could get a second holder. Stop its holder, or end its session. ` +
+  'To delete it anyway, add --break-locks to the command below.';
 
 export interface DeleteDialogProps {
   readonly path: string;
@@ -43,10 +35,12 @@ export function DeleteDialog({ path, znode, onDeleted, onClose }: DeleteDialogPr
   const [typed, setTyped] = useState('');
   const isRecursive = reviewed.numChildren > 0;
   const name = escapeControls(nameOf(path));
+  const { value: found } = usePolled((from, signal) => findHeldLock(from, [path], { signal }), POLL_MS, [path]);
   const remove = async (): Promise<void> => {
-    const outcome = await deleteZnode(client.value, path, znode).catch((error: unknown) => {
-      throw isZklError(error) ? new Error(`Nothing was deleted. ${error.message}`, { cause: error }) : error;
-    });
+    // The lock may have been acquired since the last poll.
+    const { lock } = await findHeldLock(client.value, [path]);
+    if (lock !== undefined) throw new Error(`Nothing was changed. ${heldText(lock)}`);
+    const outcome = await deleteZnode(client.value, path, znode);
     if (outcome.kind !== 'done') throw new Error(PROBLEMS[outcome.kind]);
     onDeleted();
   };
@@ -56,7 +50,7 @@ export function DeleteDialog({ path, znode, onDeleted, onClose }: DeleteDialogPr
       verb="Delete"
       command={deleteCommand(path, reviewed.mzxid, isRecursive)}
       isDanger
-      isDisabled={isRecursive && typed !== name}
+      isDisabled={found?.lock !== undefined || (isRecursive && typed !== name)}
       onConfirm={remove}
       onClose={onClose}
     >
@@ -65,7 +59,7 @@ export function DeleteDialog({ path, znode, onDeleted, onClose }: DeleteDialogPr
           <SubtreeSummary path={path} />
           <label class="field">
             <span>
-              Type <code>{name}</code> to confirm
+              Type <code class="literal">{name}</code> to confirm
             </span>
             <input
               autocomplete="off"
@@ -81,6 +75,7 @@ export function DeleteDialog({ path, znode, onDeleted, onClose }: DeleteDialogPr
           Deletes version {reviewed.version} ({plural(reviewed.dataLength, 'byte')}).
         </p>
       )}
+      {found?.lock !== undefined && <p class="notice">{heldText(found.lock)}</p>}
       {reviewed.ephemeralOwner !== 0n && (
         <p class="notice">
           This znode is ephemeral, and its session may hold a lock with it. {TWO_HOLDERS} It is safer to{' '}
@@ -97,20 +92,6 @@ export function DeleteDialog({ path, znode, onDeleted, onClose }: DeleteDialogPr
 }
 
 function SubtreeSummary({ path }: { readonly path: string }) {
-  const { value: total } = usePolled((from, signal) => from.count(path, { ...LOCAL, signal }), 3_000, [path]);
-  const { value: lock } = usePolled((from, signal) => findHeldLock(from, path, signal), 3_000, [path]);
-  return (
-    <>
-      <p>Also deletes every znode below it{total && `: ${count(total.count)} at the moment`}.</p>
-      {lock !== null && (
-        <p class="notice">
-          {lock === undefined
-            ? 'This subtree may contain locks that are held.'
-            : `The lock ${escapeControls(lock.path)} ${lock.holderCount > 0 ? 'is held' : 'has a waiter'}.`}{' '}
-          Another client could acquire a deleted lock while its holder may still be working: two holders at once. It is
-          safer to end its holder's session instead.
-        </p>
-      )}
-    </>
-  );
+  const { value: total } = usePolled((from, signal) => from.count(path, { ...LOCAL, signal }), POLL_MS, [path]);
+  return <p>Also deletes every znode below it{total && `: ${count(total.count)} at the moment`}.</p>;
 }

@@ -20,6 +20,13 @@ const fieldsOf = (quota: Quota | null | undefined): Fields =>
 const isSame = (a: Quota | null | undefined, b: Quota | null | undefined): boolean =>
   LIMITS.every(([limit]) => a?.[limit] === b?.[limit]);
 
+/** Why the form cannot be saved. A soft limit above the hard one would never be reached. */
+function problemOf(quota: Quota | null | undefined): string | undefined {
+  if (quota === undefined) return 'Enter whole numbers without separators or units, such as 1000000.';
+  const { countSoft = 0, countHard = Infinity, bytesSoft = 0, bytesHard = Infinity } = quota ?? {};
+  return countSoft > countHard || bytesSoft > bytesHard ? 'A soft limit must not exceed its hard limit.' : undefined;
+}
+
 export interface QuotaDialogProps {
   readonly path: string;
   readonly quota: Quota | undefined;
@@ -31,6 +38,8 @@ export function QuotaDialog({ path, quota, onSaved, onClose }: QuotaDialogProps)
   const [reviewed] = useState(quota);
   const [fields, setFields] = useState(() => fieldsOf(quota));
   const next = parseQuota(fields);
+  const problem = problemOf(next);
+  const isReady = problem === undefined && !isSame(next, reviewed);
   const save = async (): Promise<void> => {
     // A quota has no version, so a change between this read and the write cannot be detected.
     const current = (await client.value.quota(path)).quota;
@@ -45,8 +54,8 @@ export function QuotaDialog({ path, quota, onSaved, onClose }: QuotaDialogProps)
     <ConfirmDialog
       title={`Quota of ${escapeControls(path)}`}
       verb={next === null && reviewed !== undefined ? 'Remove quota' : 'Save'}
-      command={next === undefined || isSame(next, reviewed) ? undefined : quotaCommand(path, next)}
-      isDisabled={next === undefined || isSame(next, reviewed)}
+      command={isReady ? quotaCommand(path, next ?? null) : undefined}
+      isDisabled={!isReady}
       onConfirm={save}
       onClose={onClose}
     >
@@ -67,11 +76,9 @@ export function QuotaDialog({ path, quota, onSaved, onClose }: QuotaDialogProps)
           </label>
         ))}
       </div>
-      {next === undefined && (
-        <p class="bad" role="alert">
-          Enter whole numbers without separators or units, such as 1000000.
-        </p>
-      )}
+      <p class="bad" role="alert">
+        {problem}
+      </p>
     </ConfirmDialog>
   );
 }

@@ -1,14 +1,13 @@
-import { isZklError } from '@zkl/client-sdk/web';
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
 import { findSyntaxProblem } from '../../syntax.js';
 import { escapeControls, plural } from '../format.js';
 import { client } from '../frame/connection.js';
-import { parentOf } from '../paths.js';
 import { ConfirmDialog } from '../ui/confirm-dialog.js';
 import { createCommand, setCommand } from './commands.js';
 import { CreateFields, type CreateForm } from './create-fields.js';
 import { DiffView } from './editor.js';
 import { parseTtl } from './form-numbers.js';
+import { useMissingParents } from './missing-znode.js';
 import { decodeText, equalData, type Format } from './value-text.js';
 import { createZnode, isSameWrite, replaceValue, type CreateSettings, type Znode } from './writes.js';
 
@@ -51,15 +50,10 @@ async function write(
   data: Uint8Array | null,
   settings: CreateSettings,
 ): Promise<string> {
-  const writing =
+  const outcome =
     reviewed === undefined
-      ? createZnode(client.value, path, data, settings)
-      : replaceValue(client.value, path, reviewed, data);
-  const outcome = await writing.catch((error: unknown) => {
-    if (!isZklError(error)) throw error;
-    const reason = error.code === 'NO_NODE' ? `Create or restore the parent ${parentOf(path)} first.` : error.message;
-    throw new Error(`Nothing was written. ${reason}`, { cause: error });
-  });
+      ? await createZnode(client.value, path, data, settings)
+      : await replaceValue(client.value, path, reviewed, data);
   if (outcome.kind !== 'done') throw new Error(PROBLEMS[settings.sequential ? 'unknownSequential' : outcome.kind]);
   return outcome.path;
 }
@@ -89,7 +83,8 @@ export function ReviewDialog({ path, znode, proposal, format, draftText, onWritt
   const { data } = proposal;
   const ttlMs = form.mode === 'ttl' ? parseTtl(form.ttl) : undefined;
   const sequential = reviewed === undefined && form.sequential && form.mode !== 'container';
-  const settings: CreateSettings = { mode: form.mode, ttlMs, sequential };
+  const parents = useMissingParents(path) ?? [];
+  const settings: CreateSettings = { mode: form.mode, ttlMs, sequential, parents };
   const isTtlInvalid = reviewed === undefined && form.mode === 'ttl' && ttlMs === undefined;
   const isOutdated = phase !== 'writing' && !isSameWrite(znode?.stat, reviewed?.stat);
   const isStored = phase !== 'writing' && znode !== undefined && equalData(znode.data, data);
@@ -129,6 +124,7 @@ export function ReviewDialog({ path, znode, proposal, format, draftText, onWritt
       onClose={onClose}
     >
       <Summary reviewed={reviewed} data={data} />
+      {reviewed === undefined && <Creation parents={parents} isRestore={proposal.source === 'history'} />}
       {isStored && <p class="notice">The znode already has this value.</p>}
       {isOutdated && <Outdated isDeleted={znode === undefined} onUpdate={() => setReviewed(znode)} />}
       {isOverwrite && !isOutdated && (
@@ -156,6 +152,26 @@ function Summary({ reviewed, data }: { readonly reviewed: Znode | undefined; rea
         ? `Creates the znode with ${sizeOf(data)}.`
         : `Replaces version ${reviewed.stat.version} (${sizeOf(reviewed.data)}) with ${sizeOf(data)}.`}
     </p>
+  );
+}
+
+function Creation({ parents, isRestore }: { readonly parents: readonly string[]; readonly isRestore: boolean }) {
+  return (
+    <>
+      {parents.length > 0 && (
+        <div>
+          <p>Also creates {plural(parents.length, 'missing parent')}, without data:</p>
+          <ul class="parents">
+            {parents.map((parent) => (
+              <li key={parent} class="path">
+                {escapeControls(parent)}
+              </li>
+            ))}
+          </ul>
+        </div>
+      )}
+      {isRestore && <p class="quiet">Only the value is restored: the znode will have no quota and no ACL.</p>}
+    </>
   );
 }
 

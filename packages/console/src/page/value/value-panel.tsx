@@ -2,13 +2,13 @@ import { Download, Pencil, Plus, Upload } from 'lucide';
 import { useMemo, useState } from 'preact/hooks';
 import { count, escapeControls } from '../format.js';
 import { may } from '../frame/connection.js';
-import { Empty } from '../ui/empty.js';
 import { Icon } from '../ui/icon.js';
 import { ChildrenTable } from './children-table.js';
 import { draftOf } from './drafts.js';
 import { DownloadButton, UploadButton } from './file-buttons.js';
 import { indentJson } from './indent-json.js';
 import { HexView, TextEditor } from './lazy-views.js';
+import { MissingZnode } from './missing-znode.js';
 import type { Proposal } from './review-dialog.js';
 import { useDraft, type Editing } from './use-draft.js';
 import { decodeText, detectFormat, encodeText, jsonProblem, type Format } from './value-text.js';
@@ -104,7 +104,7 @@ export function ValuePanel({ path, znode, isSaving, valueBytesMax, onReview }: V
       <Notices problem={problem} draft={isSaving ? undefined : draft} znode={znode} />
       {canEdit && text === undefined && <NotText />}
       {isMissing ? (
-        <Empty title="This znode does not exist">If it was deleted recently, the history has its last values.</Empty>
+        <MissingZnode path={path} />
       ) : view === 'Children' ? (
         <ChildrenTable path={path} total={znode!.stat.numChildren} />
       ) : view === 'Bytes' ? (

@@ -12,7 +12,9 @@ const rejection = (code: string): ZklError => new ZklError({ code, message: '', 
 function clientOf(write: 'then' | 'else' | ZklError, found: Uint8Array | undefined | ZklError) {
   const steps: unknown[][] = [];
   const commit = () =>
-    write instanceof Error ? Promise.reject(write) : Promise.resolve({ branch: write, path: '/a1' });
+    write instanceof Error
+      ? Promise.reject(write)
+      : Promise.resolve({ branch: write, results: [{ kind: 'created', path: '/a1' }] });
   const read = () => (found instanceof Error ? Promise.reject(found) : Promise.resolve(found && { data: found }));
   const transaction: object = new Proxy(
     {},
@@ -21,7 +23,7 @@ function clientOf(write: 'then' | 'else' | ZklError, found: Uint8Array | undefin
         name === 'commit' ? commit : (...args: unknown[]) => (steps.push([name, ...args]), transaction),
     },
   );
-  const client = { transaction: () => transaction, create: commit, get: read, exists: read } as unknown as WriteClient;
+  const client = { transaction: () => transaction, get: read, exists: read } as unknown as WriteClient;
   return { client, steps };
 }
 
@@ -56,7 +58,7 @@ describe('a write of the console', () => {
 
   it('resolves the outcome of a create or a delete, except for a sequential znode', async () => {
     const create = (write: 'then' | ZklError, found: Uint8Array, sequential: boolean) =>
-      createZnode(clientOf(write, found).client, '/a', NEW, { mode: 'persistent', sequential });
+      createZnode(clientOf(write, found).client, '/a', NEW, { mode: 'persistent', sequential, parents: [] });
     expect(await create('then', NEW, true)).toEqual({ kind: 'done', path: '/a1' });
     expect(await create(LOST, NEW, true)).toEqual({ kind: 'unknown' });
     expect(await create(LOST, NEW, false)).toEqual({ kind: 'done', path: '/a' });

@@ -5,7 +5,7 @@
 import { isZklError, type Client, type Stat, type Transaction } from '@zkl/client-sdk/web';
 import { equalData } from './value-text.js';
 
-export type WriteClient = Pick<Client, 'create' | 'exists' | 'get' | 'transaction'>;
+export type WriteClient = Pick<Client, 'exists' | 'get' | 'transaction'>;
 
 /** The data and stat of a znode. */
 export interface Znode {
@@ -17,6 +17,8 @@ export interface CreateSettings {
   readonly mode: 'persistent' | 'container' | 'ttl';
   readonly ttlMs?: number | undefined;
   readonly sequential: boolean;
+  /** The missing ancestors that the user has reviewed, from the top. No others are created. */
+  readonly parents: readonly string[];
 }
 
 /**
@@ -89,11 +91,14 @@ export async function createZnode(
   client: WriteClient,
   path: string,
   data: Uint8Array | null,
-  settings: CreateSettings,
+  { parents, ...settings }: CreateSettings,
 ): Promise<WriteOutcome> {
   let created = path;
   const write = async (): Promise<boolean> => {
-    created = (await client.create(path, data, settings)).path;
+    const transaction = client.transaction();
+    for (const parent of parents) transaction.create(parent, null, { ifAbsent: true });
+    const { results } = await transaction.create(path, data, settings).commit();
+    created = results.findLast((step) => step.kind === 'created')!.path;
     return true;
   };
   const outcome = await attempt(path, write, async () => !settings.sequential && (await hasData(client, path, data)));

@@ -1,0 +1,193 @@
+import { execFileSync } from 'node:child_process';
+import { createClient } from '@zkl/client-sdk';
+import { Lock } from '@zkl/client-sdk/recipes/lock';
+import type { Page } from 'playwright-core';
+import { describe, expect, it } from 'vitest';
+import { POLICY, startGuarded, tokenOf } from '../auth/support.js';
+import { zkl } from '../cli/run-zkl.js';
+import { Cleanup } from '../support/cleanup.js';
+import { expectAccessible, expectNoOverflow, hasChromium, screenshot, signIn, useChromium } from './harness.js';
+import { append, button, confirm, dialog, expectText, goTo, setHidden, startConsole } from './tree-support.js';
+import { createAll } from './znodes.js';
+
+async function expectFits(page: Page, name: string): Promise<void> {
+  await screenshot(page, name);
+  await expectNoOverflow(page, name);
+}
+
+/** Confirms the dialog, and resolves with the error that it shows. */
+async function failureOf(page: Page, verb: string): Promise<string> {
+  await button(dialog(page), verb).click();
+  return dialog(page).locator('p.bad:not(:empty)').innerText();
+}
+
+describe.skipIf(!hasChromium)("the console's dialogs", () => {
+  const open = useChromium();
+
+  it('Restore and Create name the missing parents, and create them in the same write', async () => {
+    await using cleanup = new Cleanup();
+    const { baseUrl, client } = await startConsole(cleanup);
+    await createAll(client, { '/shop/db/primary/url': 'postgres://db' });
+    await client.deleteRecursive('/shop');
+    const page = await open(baseUrl, '#/tree/shop/db/primary/url');
+    await button(page, /^Version 0/).click();
+    await button(page, 'Restore version 0').click();
+    await expectText(dialog(page), '3 missing parents');
+    expect(await dialog(page).getByRole('listitem').allInnerTexts()).toEqual(['/shop', '/shop/db', '/shop/db/primary']);
+    await expectText(dialog(page), 'zkl create /shop/db/primary/url postgres://db --parents');
+    await expectText(dialog(page), 'no quota');
+    await expectAccessible(page);
+    await expectFits(page, 'dialogs-restore');
+    await confirm(page, 'Restore');
+    const restored = await client.get('/shop/db/primary/url');
+    expect(restored.text()).toBe('postgres://db');
+    expect((await client.get('/shop')).stat.czxid).toBe(restored.stat.czxid);
+
+    await goTo(page, '/shop/db');
+    await button(page, 'New child').click();
+    await page.keyboard.type('jobs/job-\n');
+    await page.getByRole('heading', { name: '/shop/db/jobs/job-' }).waitFor();
+    await append(page, 'x');
+    await button(page, 'Review and save').click();
+    await expectText(dialog(page), '1 missing parent');
+    await dialog(page).getByLabel('Append a sequence number').check();
+
+    // A hidden page does not poll, so the dialog does not name the parent that is deleted now.
+    await setHidden(page, true);
+    await client.deleteRecursive('/shop/db');
+    expect(await failureOf(page, 'Create')).toMatch(/^Nothing was changed\. NO_NODE: There is no znode \/shop\/db,/);
+    expect(await client.exists('/shop/db')).toBeUndefined();
+    await setHidden(page, false);
+    await expectText(dialog(page), '2 missing parents');
+    await confirm(page, 'Create');
+    await page.getByRole('heading', { name: '/shop/db/jobs/job-0000000000' }).waitFor();
+  });
+
+  it("a tenant creates the parents within its grant, and is told what it lacks in the page's terms", async () => {
+    await using cleanup = new Cleanup();
+    const { baseUrl, setPolicy } = await startGuarded(cleanup, { console: 'on' });
+    const ops = cleanup.use(createClient({ endpoints: [baseUrl], credentials: { token: tokenOf('ops') } }));
+    const page = await open(baseUrl, '#/tree/top/app/x/y');
+    await signIn(page, tokenOf('app'));
+    await button(page, 'Create').click();
+    await button(page, 'Review and save').click();
+    await expectText(dialog(page), '1 missing parent');
+    await confirm(page, 'Create');
+    expect(await ops.exists('/top/app/x/y')).toBeDefined();
+
+    await button(page, 'Delete').click();
+    await setHidden(page, true);
+    await setPolicy(POLICY.replace(/(to: app, .*allow: )\[.*\]/, '$1[read]'));
+    const failure = await failureOf(page, 'Delete');
+    expect(failure).toMatch(/^Nothing was changed\. NO_AUTH: .* Sign in as a caller/);
+    expect(failure).not.toContain('whoami');
+  });
+
+  it('a deleted subtree offers a command that restores all of it', { tags: 'posix' }, async () => {
+    await using cleanup = new Cleanup();
+    const { baseUrl, client } = await startConsole(cleanup);
+    const top = `/it's  $(echo x) "a" \\;\u202e`;
+    await createAll(client, { [`${top}/db/url`]: 'a', [`${top}/name`]: 'b' });
+    const before = (await client.get(`${top}/name`)).stat.mzxid;
+    await client.deleteRecursive(top);
+    const page = await open(baseUrl, `#/tree${`${top}/db/url`.split('/').map(encodeURIComponent).join('/')}`);
+    const printed = await page.locator('code', { hasText: 'zkl undo' }).innerText();
+    await expectAccessible(page);
+    await expectFits(page, 'dialogs-undo');
+    const words = execFileSync('sh', ['-c', `zkl() { printf '%s\\n' "$@"; }; ${printed}`], { encoding: 'utf8' });
+    // Without a terminal to ask on, the command needs the zxid.
+    const answers = ['--at', String(before), '--endpoints', baseUrl];
+    expect(await zkl([...words.split('\n').slice(0, -1), ...answers])).toMatchObject({ code: 0 });
+    expect([(await client.get(`${top}/db/url`)).text(), (await client.get(`${top}/name`)).text()]).toEqual(['a', 'b']);
+  });
+
+  it('errors give advice for the page, and say that nothing was changed', async () => {
+    await using cleanup = new Cleanup();
+    const { baseUrl, client } = await startConsole(cleanup);
+    await client.create('/a', 'x');
+    const page = await open(baseUrl, '#/tree/a');
+    await button(page, 'Delete').click();
+    await client.create('/a/late');
+    expect(await failureOf(page, 'Delete')).toBe(
+      'Nothing was changed. NOT_EMPTY: /a has children. Cancel, and review them.',
+    );
+    await expectFits(page, 'dialogs-error');
+    await button(dialog(page), 'Cancel').click();
+
+    const [chooser] = await Promise.all([page.waitForEvent('filechooser'), button(page, 'Upload').click()]);
+    await chooser.setFiles({ name: 'file', mimeType: 'text/plain', buffer: Buffer.alloc(5_000_000, 'line\n') });
+    const failure = await failureOf(page, 'Save');
+    expect(failure).toMatch(/^Nothing was changed\. .*but the limit is \d+/);
+    expect(failure).not.toContain('transaction');
+  });
+
+  it('a refused name is told its character and the rule, as on the command line', async () => {
+    await using cleanup = new Cleanup();
+    const { baseUrl } = await startConsole(cleanup);
+    const page = await open(baseUrl, '#/tree');
+    await button(page, 'New child').click();
+    await dialog(page).getByLabel('Name').fill('🎉 party');
+    const told = /has the character 🎉 \(U\+1F389\).*most emoji/;
+    expect(await failureOf(page, 'Continue')).toMatch(told);
+    await expectFits(page, 'dialogs-name');
+    expect((await zkl(['create', '/🎉 party', 'x', '--endpoints', baseUrl])).stderr).toMatch(told);
+  });
+
+  it('the name to type is shown with all its spaces', async () => {
+    await using cleanup = new Cleanup();
+    const { baseUrl, client } = await startConsole(cleanup);
+    await createAll(client, { '/old  shop /a': null });
+    const page = await open(baseUrl, '#/tree/old%20%20shop%20');
+    await button(page, 'Delete').click();
+    const shown = await dialog(page).locator('label code').innerText();
+    expect(shown).toBe('old  shop ');
+    expect(await dialog(page).locator('footer code').innerText()).toContain("'/old  shop '");
+    await dialog(page).getByRole('textbox').fill(shown);
+    await expectFits(page, 'dialogs-spaces');
+    await confirm(page, 'Delete');
+    expect(await client.exists('/old  shop ')).toBeUndefined();
+  });
+
+  it('Quota refuses a soft limit above the hard one', async () => {
+    await using cleanup = new Cleanup();
+    const { baseUrl, client } = await startConsole(cleanup);
+    await client.create('/a');
+    const page = await open(baseUrl, '#/tree/a');
+    await button(page, 'Quota').click();
+    for (const unit of ['Znodes', 'Bytes']) {
+      await dialog(page).getByLabel(`${unit}, hard limit`).fill('10');
+      await dialog(page).getByLabel(`${unit}, soft limit`).fill('11');
+      await expectText(dialog(page), 'must not exceed its hard limit');
+      expect(await button(dialog(page), 'Save').isDisabled()).toBe(true);
+      await expectFits(page, 'dialogs-quota');
+      await dialog(page).getByLabel(`${unit}, soft limit`).fill('10');
+    }
+    await confirm(page, 'Save');
+    expect((await client.quota('/a')).quota).toEqual({ countSoft: 10, countHard: 10, bytesSoft: 10, bytesHard: 10 });
+  });
+
+  it('Delete refuses a subtree with a held lock, also one that is acquired while the dialog is open', async () => {
+    await using cleanup = new Cleanup();
+    const { baseUrl, client } = await startConsole(cleanup);
+    await createAll(client, { '/app/config': null });
+    const page = await open(baseUrl, '#/tree/app');
+    await button(page, 'Delete').click();
+    await dialog(page).getByRole('textbox').fill('app');
+    await setHidden(page, true);
+    const held = await new Lock(await client.session(), '/app/orders').acquire();
+    expect(await failureOf(page, 'Delete')).toMatch(/^Nothing was changed\. The lock \/app\/orders is held/);
+    await setHidden(page, false);
+    await button(dialog(page), 'Cancel').click();
+    await held.release();
+
+    await client.create('/app/redlock/lock-stock', '60000 id', { mode: 'ttl', ttlMs: 600_000, parents: true });
+    await button(page, 'Delete').click();
+    await dialog(page).getByRole('textbox').fill('app');
+    await expectText(dialog(page), 'The lock /app/redlock/lock-stock is held');
+    expect(await button(dialog(page), 'Delete').isDisabled()).toBe(true);
+    await expectFits(page, 'dialogs-lock');
+    await client.delete('/app/redlock/lock-stock');
+    await confirm(page, 'Delete');
+    expect(await client.exists('/app')).toBeUndefined();
+  });
+});
