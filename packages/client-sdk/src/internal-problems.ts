@@ -2,7 +2,6 @@
  * How the command line and the console decide what is wrong with a cluster. This entry may change
  * in any release. It is separate from `internal.ts`, so that adapters do not bundle its texts.
  */
-export { findHeldLock } from './inspect/held-lock.js';
 export { pageOf, PROBLEMS, type ProblemName } from './inspect/problems/catalog.js';
 export type { ClusterFacts, MemberFacts } from './inspect/problems/facts.js';
 export { notCheckedOf, type NotChecked } from './inspect/problems/not-checked.js';

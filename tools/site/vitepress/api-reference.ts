@@ -13,7 +13,7 @@ const INTERNAL = /\/(?:internal|signals|channels|certificates|consensus|log-stor
 const OMITTED = new Set([
   ...['createProcessLogger', 'formatAddress', 'parseAddress', 'parseMembers'],
   ...['isFollowFolder', 'isAfter', 'parseUntil', 'loadBackup', 'LoadedBackup', 'replayChanges', 'ChangeVisitor'],
-  ...['findPathProblem', 'missingClientsNotes', 'compareDigests', 'servingNotes', 'securityNotes'],
+  ...['findHeldLock', 'findPathProblem', 'missingClientsNotes', 'compareDigests', 'servingNotes', 'securityNotes'],
 ]);
 const sourcesUrl = process.env['SITE_SOURCES_URL'];
 

@@ -1,4 +1,4 @@
-import { findHeldLock } from '@zkl/client-sdk/internal/problems';
+import { findHeldLock } from '@zkl/client-sdk/inspect';
 import { callOptions, type Context } from '../../framework/context.js';
 import { showName } from '../../output/bytes.js';
 import { countOf } from '../../output/stat.js';

@@ -1,4 +1,4 @@
-import { findHeldLock } from '@zkl/client-sdk/internal/problems';
+import { findHeldLock } from '@zkl/client-sdk/inspect';
 import { useState } from 'preact/hooks';
 import { count, escapeControls, hex, plural } from '../format.js';
 import { usePolled } from '../frame/activity.js';
