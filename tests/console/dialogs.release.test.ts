@@ -7,7 +7,7 @@ import { POLICY, startGuarded, tokenOf } from '../auth/support.js';
 import { zkl } from '../cli/run-zkl.js';
 import { Cleanup } from '../support/cleanup.js';
 import { expectAccessible, expectNoOverflow, hasChromium, screenshot, signIn, useChromium } from './harness.js';
-import { append, button, confirm, dialog, expectText, goTo, setHidden, startConsole } from './tree-support.js';
+import { append, button, confirm, dialog, expectText, goTo, setHidden, startConsole, upload } from './tree-support.js';
 import { createAll } from './znodes.js';
 
 async function expectFits(page: Page, name: string): Promise<void> {
@@ -114,10 +114,10 @@ describe.skipIf(!hasChromium)("the console's dialogs", () => {
     await expectFits(page, 'dialogs-error');
     await button(dialog(page), 'Cancel').click();
 
-    const [chooser] = await Promise.all([page.waitForEvent('filechooser'), button(page, 'Upload').click()]);
-    await chooser.setFiles({ name: 'file', mimeType: 'text/plain', buffer: Buffer.alloc(5_000_000, 'line\n') });
+    await client.setQuota('/a', { bytesHard: 2 });
+    await upload(page, Buffer.from('too long'));
     const failure = await failureOf(page, 'Save');
-    expect(failure).toMatch(/^Nothing was changed\. .*but the limit is \d+/);
+    expect(failure).toMatch(/^Nothing was changed\. QUOTA_EXCEEDED/);
     expect(failure).not.toContain('transaction');
   });
 

@@ -4,22 +4,24 @@ import { isZklError } from '../base/api/zkl-error.js';
 import { joinSignals } from '../base/signals/join-signals.js';
 import type { Client } from '../client/api/client.js';
 import { Inspector } from './inspector.js';
+import type { LockInfo } from './session-types.js';
 
 /** The servers have no index for what the search finds, so it must not delay a delete much. */
 const SEARCH_TIMEOUT_MS = 2_000;
 const LISTINGS_MAX = 32;
 
 /**
- * Looks for a held lock, permit or leadership in the subtrees. A lock that is acquired after this
- * call is missed, and so are those that the caller may not read.
+ * Looks in the subtrees for a held lock, permit or leadership, or a waiter that may be about to
+ * take a free permit. A lock that is acquired after this call is missed, and so are those that the
+ * caller may not read.
  *
- * @returns The path of one such lock, and some of the subtrees' ephemeral znodes.
+ * @returns One such lock, and some of the subtrees' ephemeral znodes.
  */
 export async function findHeldLock(
   client: Client,
   paths: readonly string[],
   options: CallOptions = {},
-): Promise<{ readonly lock?: string; readonly ephemerals: readonly string[] }> {
+): Promise<{ readonly lock?: LockInfo; readonly ephemerals: readonly string[] }> {
   if (paths.length === 0) return { ephemerals: [] };
   // A server lists the locks from its own state, which this read brings up to date.
   await client.exists(paths[0]!, options).catch(unlessForbidden);
@@ -36,13 +38,12 @@ function unlessForbidden(error: unknown): undefined {
   return undefined;
 }
 
-async function firstHeldLock(client: Client, path: string, options: CallOptions): Promise<string | undefined> {
+async function firstHeldLock(client: Client, path: string, options: CallOptions): Promise<LockInfo | undefined> {
   const inspector = new Inspector(client);
   let cursor: string | undefined;
   do {
     const page = await inspector.listLocks(path, { ...options, cursor, entriesMax: 1 });
-    const held = page.locks.find(({ holderCount }) => holderCount > 0);
-    if (held !== undefined) return held.path;
+    if (page.locks.length > 0) return page.locks[0];
     cursor = page.next;
   } while (cursor !== undefined);
   return undefined;

@@ -1,7 +1,7 @@
 // @module-tag stepped-clock
-import { createClient } from '@zkl/client-sdk/web';
+import { createClient, ZklError } from '@zkl/client-sdk/web';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { bytes, duration, messageOf, shortDuration, zxidText } from './format.js';
+import { bytes, duration, failureOf, messageOf, shortDuration, zxidText } from './format.js';
 
 it('formats sizes without rounding up to 1000 of a unit', () => {
   expect([999, 1_000, 999_949, 999_950, 999_950_000].map(bytes)).toEqual([
@@ -35,6 +35,17 @@ it("replaces the SDK's advice about endpoints", async () => {
   const message = await client.get('/').then(String, messageOf);
   expect(message).toMatch(/\. Try again when this page's server responds\.$/);
   expect(message).not.toContain('endpoints');
+});
+
+it('states the effect of a failed write, and gives no advice about transactions or write ids', () => {
+  const failure = (code: string, outcome: 'rejected' | 'unknown', hint: string): string =>
+    failureOf(new ZklError({ code, message: 'It failed', outcome, hint }));
+  expect(failure('MESSAGE_TOO_LARGE', 'rejected', 'Split it into several transactions')).toMatch(
+    /^Nothing was changed\. MESSAGE_TOO_LARGE: It failed\. Store large values elsewhere/,
+  );
+  expect(failure('OUTCOME_UNKNOWN', 'unknown', 'Retry with the same write id')).toMatch(
+    /^OUTCOME_UNKNOWN: It failed\. The write may have been applied.* Check the result before you try again\.$/,
+  );
 });
 
 it('escapes what an error message quotes', () => {

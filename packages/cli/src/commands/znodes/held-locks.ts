@@ -12,12 +12,14 @@ import { refused } from '../../transfer/errors.js';
  */
 export async function requireNoHeldLock(context: Context, paths: readonly string[]): Promise<string[]> {
   const { lock, ephemerals } = await findHeldLock(await context.connection.client(), paths, callOptions(context));
-  if (lock !== undefined)
+  if (lock !== undefined) {
+    const [state, who] = lock.holderCount > 0 ? ['is held', 'holder'] : ['has a waiter', 'waiter'];
     throw refused(
       'LOCK_HELD',
-      `the lock ${showName(lock)} is held, and could get a second holder`,
-      'Stop its holder, or end its session: see `locks` and `sessions end`. To remove the lock anyway, add --break-locks.',
+      `the lock ${showName(lock.path)} ${state}, and could get a second holder`,
+      `Stop its ${who}, or end its session: see \`locks\` and \`sessions end\`. To remove the lock anyway, add --break-locks.`,
     );
+  }
   if (ephemerals[0] === undefined) return [];
   const count = countOf(ephemerals.length, 'ephemeral znode');
   return [`warning: this included at least ${count} of a live session, such as ${showName(ephemerals[0])}.`];

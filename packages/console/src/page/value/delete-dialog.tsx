@@ -1,4 +1,4 @@
-import { findHeldLock } from '@zkl/client-sdk/inspect';
+import { findHeldLock, type LockInfo } from '@zkl/client-sdk/inspect';
 import { useState } from 'preact/hooks';
 import { count, escapeControls, hex, plural } from '../format.js';
 import { usePolled } from '../frame/activity.js';
@@ -18,9 +18,13 @@ const PROBLEMS = {
   unknown: 'The outcome is unknown: the znode may have been deleted, or may still be. You can try again.',
 } as const;
 
-const heldText = (lock: string): string =>
-  `The lock ${escapeControls(lock)} is held, and could get a second holder. Stop its holder, or end its session. ` +
-  'To delete it anyway, add --break-locks to the command below.';
+function heldText({ path, holderCount }: LockInfo): string {
+  const [state, who] = holderCount > 0 ? ['is held', 'holder'] : ['has a waiter', 'waiter'];
+  return (
+    `The lock ${escapeControls(path)} ${state}, and could get a second holder. Stop its ${who}, or end its session. ` +
+    'To delete it anyway, add --break-locks to the command below.'
+  );
+}
 
 export interface DeleteDialogProps {
   readonly path: string;
