@@ -171,7 +171,7 @@ export class PermitQueue {
     const pageSize = Math.min(enough + 1, PAGE_SIZE_MAX);
     const ahead: string[] = [];
     let startAfter = first > 0 ? formatEntryName(LOCK_ENTRY_PREFIX, first - 1) : LOCK_ENTRY_PREFIX;
-    for (let startZxid: bigint | undefined; ;) {
+    for (let seenAt = atLeast, startZxid: bigint | undefined; ;) {
       const { answers, zxid } = await this.#session.multiRead(
         [
           { exists: own?.path ?? queue },
@@ -180,10 +180,10 @@ export class PermitQueue {
           { children: permits, withStat: true, pageSize: 1 },
           { children: permits, pageSize: 1, startAfter: PERMIT_PREFIX + AFTER_DIGITS },
         ],
-        atLeast === undefined ? PATIENTLY : { ...PATIENTLY, consistency: 'local', atLeast },
+        seenAt === undefined ? PATIENTLY : { ...PATIENTLY, consistency: 'local', atLeast: seenAt },
       );
       startZxid ??= zxid;
-      atLeast = zxid;
+      seenAt = zxid;
       const [found, ...listed] = answers;
       if (found.kind === 'failed') throw found.error;
       if (own !== undefined && found.stat?.czxid !== own.czxid) return undefined;
