@@ -11,8 +11,6 @@ import { commandTable } from '../../packages/cli/src/commands/table.js';
 /** Text of pages wraps there. */
 const COLUMNS = 100;
 
-const cell = (text: string): string => text.replace(/\|/g, '\\|');
-
 type Option = NonNullable<CommandSpec['options']>[number];
 
 /** The first command that has this option with this meaning. Only its section explains it. */
@@ -26,18 +24,24 @@ function linkTo(spec: CommandSpec): string {
   return `[\`${spec.name}\`](#${anchor})`;
 }
 
+const listItem = (text: string): string => `- ${wrap(text, COLUMNS - 2).replaceAll('\n', '\n  ')}`;
+
 function optionLines(spec: CommandSpec): string[] {
   const { options = [] } = spec;
   const own = options.filter((option) => homeOf(option) === spec);
-  const rows = own.map(({ flags, summary }) => `| \`${cell(flags)}\` | ${cell(summary)} |`);
-  const lines = rows.length === 0 ? [] : ['| option | meaning |', '| --- | --- |', ...rows, ''];
+  const items = own.map(({ flags, summary }) => `\`${flags}\`: ${summary}`);
   for (const home of new Set(options.map(homeOf))) {
     if (home === spec) continue;
-    const shared = options.filter((option) => homeOf(option) === home).map(({ flags }) => `\`${flags}\``);
-    lines.push(wrap(`As in ${linkTo(home)}: ${shared.join(', ')}.`, COLUMNS), '');
+    const shared = options.filter((option) => homeOf(option) === home);
+    const names = shared.map(({ flags }) => `\`${flags.replace(/ <.*/, '')}\``);
+    items.push(`${names.join(', ')}: see ${linkTo(home)}`);
   }
-  return lines;
+  return items.length === 0 ? [] : [...items.map(listItem), ''];
 }
+
+/** An example with at most one argument or option only repeats the heading or the list above it. */
+const examplesOf = ({ name, examples = [] }: CommandSpec): string[] =>
+  examples.filter((example) => example.split(' ').length > name.split(' ').length + 1);
 
 function section(spec: CommandSpec): string {
   const lines = [`## \`${usageOf(spec)}\``, ''];
@@ -45,9 +49,8 @@ function section(spec: CommandSpec): string {
   lines.push(wrap(`${spec.summary[0]?.toUpperCase()}${spec.summary.slice(1)}.${where}`, COLUMNS), '');
   if (spec.teaches !== undefined) lines.push(wrap(spec.teaches, COLUMNS), '');
   lines.push(...optionLines(spec));
-  // An example without arguments only repeats the heading.
-  if (spec.examples?.some((example) => example !== spec.name))
-    lines.push('```text', ...spec.examples.map((example) => `zkl> ${example}`), '```', '');
+  const examples = examplesOf(spec);
+  if (examples.length > 0) lines.push('```text', ...examples.map((example) => `zkl> ${example}`), '```', '');
   return lines.join('\n');
 }
 

@@ -6,6 +6,9 @@ import { markdownTable } from './markdown-table.js';
 /** Labels omitted from the table, because every metric (or every histogram) has them. */
 const COMMON_LABELS = new Set(['server_id', 'cluster_id', 'le']);
 
+/** The end of each `zkl_owner_` metric's help text, which the page states only once. */
+const BUSIEST_OWNERS = / of this server's \d+ busiest owners: .*/;
+
 /** Generates docs/reference/metrics.md from the output of `GET /metrics`. */
 export async function metricsPage(): Promise<string> {
   const measures = new Measures();
@@ -24,7 +27,9 @@ export async function metricsPage(): Promise<string> {
     'has the labels `server_id` and `cluster_id`. [Monitor a cluster](../operating/monitor.md) explains',
     'which ones to watch.',
     '',
-    ...markdownTable(['metric', 'type', 'labels', 'meaning'], metricRows(text)),
+    "The `zkl_owner_` metrics cover this server's 10 busiest owners: callers, or addresses for `anyone`.",
+    '',
+    ...markdownTable(['metric and labels', 'type', 'meaning'], metricRows(text)),
     '',
   ].join('\n');
 }
@@ -36,7 +41,8 @@ function metricRows(text: string): string[][] {
       const labels = [...sample.matchAll(/(\w+)="/g)]
         .map(([, label = '']) => label)
         .filter((label) => !COMMON_LABELS.has(label));
-      return [`\`${name}\``, type, labels.map((label) => `\`${label}\``).join(', '), help];
+      const metric = labels.length === 0 ? name : `${name}{${labels.join(',')}}`;
+      return [`\`${metric}\``, type, help.replace(BUSIEST_OWNERS, ' of an owner.')];
     },
   );
 }

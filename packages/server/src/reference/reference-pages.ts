@@ -16,7 +16,7 @@ export function optionsPage(): string {
     `\`${key}\``,
     `\`${variableOf(key)}\``,
     fallback,
-    allowed,
+    allowed.replace(/^an integer, /, ''),
     doc,
   ]);
   return [
@@ -26,7 +26,8 @@ export function optionsPage(): string {
     'and run `npm run reference`.',
     '',
     "An option's flag is its key in kebab case: `limits.valueBytesMax` is `--limits-value-bytes-max`. In",
-    'a file and in `createServer`, a dotted key is nested: `limits: { valueBytesMax: 1048576 }`.',
+    'a file and in `createServer`, a dotted key is nested: `limits: { valueBytesMax: 1048576 }`. A range',
+    'without a unit means an integer.',
     '',
     'A flag overrides an environment variable, which overrides the file, even if one uses `dataDir` and',
     'the other its alias `dataFolder`. In flags or in a file, different values for the two are an error.',
@@ -76,7 +77,8 @@ export function errorsPage(): string {
     '- `retryable` is true if the same request may succeed later and is safe to resend unchanged. A',
     '  write with an `unknown` outcome is retryable only if it has a `write_id`.',
     '',
-    'The SDK adds some codes of its own: see [the client](client.md#errors).',
+    'The SDK adds some codes of its own: see [the client](client.md#errors). It also aborts the signal of',
+    'a [cancelled job](schedules.md#cancelled-runs) with `CANCELLED`, whose outcome is then `rejected`.',
     '',
     ...markdownTable(['code', 'number', 'Connect code', 'outcome', 'retryable', 'what to do'], rows),
     '',

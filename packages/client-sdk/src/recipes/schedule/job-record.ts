@@ -1,5 +1,5 @@
 /**
- * The JSON in a job's znode, which is a stored format: see docs/reference/schedules.md. Times are
+ * The JSON in a job's znode, which is a stored format: see docs/internals/data-format.md. Times are
  * milliseconds since 1970 on the leader's clock. Writers keep fields that they do not know.
  */
 import { makeError } from '../../base/api/zkl-error.js';
