@@ -7,7 +7,7 @@ import { markdownTable } from './markdown-table.js';
 const COMMON_LABELS = new Set(['server_id', 'cluster_id', 'le']);
 
 /** The end of each `zkl_owner_` metric's help text, which the page states only once. */
-const BUSIEST_OWNERS = / of this server's \d+ busiest owners: .*/;
+const BUSIEST_OWNERS = / of this server's 10 busiest owners: .*/;
 
 /** Generates docs/reference/metrics.md from the output of `GET /metrics`. */
 export async function metricsPage(): Promise<string> {
