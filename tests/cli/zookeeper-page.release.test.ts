@@ -7,12 +7,18 @@ import { openSession } from '../zookeeper/harness.js';
 import { hasZooKeeper, startZooKeeper } from '../zookeeper/real-zookeeper.js';
 import { Project, readPage } from './follow-page.js';
 
-/** Follows a page, with `replacements` for ZooKeeper's port and data directory. */
+/**
+ * Follows a page, with `replacements` for ZooKeeper's port and data directory. The server listens
+ * on loopback instead of all interfaces, so that a test opens no port to other machines.
+ */
 async function follow(cleanup: Cleanup, page: string, replacements: Record<string, string> = {}): Promise<string> {
   const project = await Project.create(cleanup);
   await project.addProgram('zkCli.sh', `exec ${zkCli().join(' ')} "$@"`);
   return project.follow(page, {
-    edit: (text) => text.replaceAll(/\b2181\b|\/var\/lib\/zookeeper/g, (original) => replacements[original]!),
+    edit: (text) =>
+      text
+        .replace(/^host: .*/m, 'host: 127.0.0.1')
+        .replaceAll(/\b2181\b|\/var\/lib\/zookeeper/g, (original) => replacements[original]!),
     replaceLine: (line) => {
       if (!line.endsWith(' &')) return undefined;
       project.start(line.slice(0, -2));
