@@ -33,7 +33,8 @@ export const schedulesCommands: readonly CommandSpec[] = [
       'problem if it has failed, is overdue, has no instance or a damaged record, or if its instances have ' +
       'had different expressions for over an hour. A job in a subfolder is named FOLDER/NAME, and ' +
       'one outside /schedules by its full path. With --json, ' +
-      "each job is one line with the fields of the SDK's JobStatus, and a list ends with a summary.",
+      "each job is one line with the fields of the SDK's JobStatus, and a list ends with a summary. " +
+      'To end a run that hangs, use `zkl schedules cancel NAME`.',
     examples: ['schedules', 'schedules backup', 'schedules --check'],
     options: showOptions,
     run: show,
