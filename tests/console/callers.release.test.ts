@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { createClient } from '@zkl/client-sdk';
@@ -146,6 +147,27 @@ describe.skipIf(!hasChromium)('the callers of one browser tab', () => {
     await button(page, 'Sign in again').click();
     await signIn(page, 'renewed');
     await expectText(editor(page), 'stored');
+  });
+
+  it('the failure of an action is still shown after its caller has signed in again', async () => {
+    await using cleanup = new Cleanup();
+    const { baseUrl, setPolicy } = await start(cleanup);
+    const page = await open(baseUrl, `#/tree${PATH}`);
+    await signIn(page, tokenOf('app'));
+    await append(page, ' draft');
+    await button(page, 'Review and save').click();
+    const release = new AbortController();
+    const released = once(release.signal, 'abort');
+    await page.route(/\/(Transact|Exchange)$/, (route) => released.then(() => route.continue()));
+    await button(dialog(page), 'Save').click();
+    await button(dialog(page), 'Close').click();
+    await setPolicy(POLICY.replace(hashOf(tokenOf('app')), hashOf('renewed')));
+    release.abort();
+    const notice = page.locator('.failure');
+    await notice.waitFor();
+    await signIn(page, 'renewed');
+    await dialog(page).waitFor({ state: 'detached' });
+    expect(await notice.count()).toBe(1);
   });
 
   it.skipIf(nginxPath === undefined).each(['HTTP/1.1', 'TLS and HTTP/2'])(

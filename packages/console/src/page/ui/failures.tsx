@@ -1,10 +1,7 @@
 /** The failures of actions whose dialog was closed. Each is shown on every page until dismissed. */
 import { signal } from '@preact/signals';
-import { client } from '../frame/connection.js';
 
 const failures = signal<readonly string[]>([]);
-// The next caller may have no right to know them.
-client.subscribe(() => (failures.value = []));
 
 const without = (message: string): string[] => failures.value.filter((other) => other !== message);
 
