@@ -52,3 +52,14 @@ it('ignores the consumers of queues, but not other locks of the same name', () =
 it('ignores the candidates of elections', () => {
   expect(groupsOf({ ...lock('a', [1], [2]), isElection: true }, lock('b', [2], [1]))).toEqual([]);
 });
+
+it('reports two semaphores that the same sessions hold and wait for only once they grant nothing', () => {
+  const limits = (ageMs: number) =>
+    ['/limits/a', '/limits/b'].map((path): LockInfo => {
+      const limit = lock(path, [1, 2], [1, 2]);
+      const createdAtMs = Date.now() - ageMs;
+      return { ...limit, holders: limit.holders.map((entry) => ({ ...entry, mode: 'permit', createdAtMs })) };
+    });
+  expect(groupsOf(...limits(0))).toEqual([]);
+  expect(groupsOf(...limits(60_000))).toHaveLength(1);
+});

@@ -1,4 +1,4 @@
-import type { LockInfo } from './session-types.js';
+import type { LockEntry, LockInfo } from './session-types.js';
 
 /** What the wait-for graph needs of a lock. */
 interface Queue {
@@ -12,19 +12,23 @@ interface Queue {
 const JOB_SLOT = /[^/]\/running-[^/]*$/;
 /** The entry of a consumer of a `Queue`. The first one waits for an item, and never for a lock. */
 const CONSUMER = /[^/]\/takers\/lock-\d+$/;
+/** A semaphore that has granted a permit within this time is busy, not stuck. */
+const BUSY_MS = 10_000;
 
 /**
  * Finds groups of locks that may be deadlocked: a holder of each lock waits for another lock of the
  * group. This is a suspicion, because one session may run several independent tasks, and a
  * semaphore may have other holders that will release it. Only the listed entries are considered.
  * Waiting for a job, a leadership or an item of a queue does not count: every instance does so
- * while it has others.
+ * while it has others. Neither does a semaphore that has just granted a permit.
  *
  * @returns The groups, each with at least two locks. In a simple cycle, the holder of each lock
  *   waits for the next one, and the holder of the last waits for the first.
  */
 export function findDeadlocks(locks: readonly LockInfo[]): LockInfo[][] {
-  return findCycles(locks);
+  const isJustGranted = ({ mode, createdAtMs }: LockEntry): boolean =>
+    mode === 'permit' && Date.now() - createdAtMs < BUSY_MS;
+  return findCycles(locks.filter(({ holders }) => !holders.some(isJustGranted)));
 }
 
 /** The locks that have waiters, except those at which healthy clients wait without a limit. */
