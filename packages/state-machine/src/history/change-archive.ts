@@ -1,4 +1,5 @@
 import { ZXID_ZERO, type Zxid } from '@zkl/wire';
+import { pathHashOf } from '../store/node-table.js';
 import * as c from './change-fields.js';
 import { ChangeView } from './change-view.js';
 import { hashOf, LostValues, SLASH } from './lost-values.js';
@@ -88,11 +89,11 @@ export class ChangeArchive {
 
   /** Returns the archived changes of a path, newest first. They have no ACLs. */
   *changesOf(path: Uint8Array): Generator<ChangeView> {
-    for (const changes of this.#byPathHash.values())
-      for (let at = changes.length - 1; at >= 0; at--) {
-        const { row, bytes } = changes[at]!;
-        if (row[c.PATH_LENGTH] === path.length && path.every((byte, i) => byte === bytes[i])) yield viewOf(row, bytes);
-      }
+    const changes = this.#byPathHash.get(pathHashOf(path)) ?? [];
+    for (let at = changes.length - 1; at >= 0; at--) {
+      const { row, bytes } = changes[at]!;
+      if (row[c.PATH_LENGTH] === path.length && path.every((byte, i) => byte === bytes[i])) yield viewOf(row, bytes);
+    }
   }
 
   /** Counts a change that the history has recorded in the row at `at`. */

@@ -1,6 +1,6 @@
 import { compareZxids, utf8Length, writeUtf8, ZXID_ZERO, type Stat, type Zxid } from '@zkl/wire';
 import type { ChangeHistory } from './change-history.js';
-import { ChangeView } from './change-view.js';
+import type { ChangeView } from './change-view.js';
 
 /** The content of a znode from one zxid until the zxid of its next version. */
 export interface PastVersion {
@@ -34,8 +34,6 @@ export interface PastVersions {
   readonly more: boolean;
 }
 
-type ChangeSource = Pick<ChangeHistory, 'end' | 'lastOf' | 'read'> & Partial<Pick<ChangeHistory, 'archivedOf'>>;
-
 /**
  * Returns the versions of a znode, as far back as the change history reaches. The oldest recorded
  * change also yields the version that it replaced. If the znode has no recorded change, its current
@@ -44,7 +42,7 @@ type ChangeSource = Pick<ChangeHistory, 'end' | 'lastOf' | 'read'> & Partial<Pic
  * @param present - The znode's current state, if it exists.
  */
 export function pastVersions(
-  history: ChangeSource,
+  history: ChangeHistory,
   path: string,
   present: Pick<PastVersion, 'stat' | 'data'> | undefined,
   { until, limit, bytesMax }: PastVersionsOptions,
@@ -57,7 +55,7 @@ export function pastVersions(
   const isFull = (): boolean => versions.length >= limit || (versions.length > 0 && length >= bytesMax);
   let newer: Zxid | undefined;
   let oldest: ChangeView | undefined;
-  for (const view of changesOf(history, bytes)) {
+  for (const view of history.changesOf(bytes)) {
     oldest = view;
     const { zxid } = view;
     // Skip intermediate versions within one transaction, because no client could see them.
@@ -74,16 +72,6 @@ export function pastVersions(
   if (first === undefined || !isWanted(first.zxid)) return { versions, more: false };
   if (isFull()) return { versions, more: true };
   return { versions: [...versions, first], more: false };
-}
-
-/** Newest first. Each view is valid until the next one is returned. */
-function* changesOf(history: ChangeSource, path: Uint8Array): Generator<ChangeView> {
-  const view = new ChangeView();
-  for (let at = history.lastOf(path, history.end); at !== undefined; at = history.lastOf(path, at)) {
-    history.read(at, view);
-    yield view;
-  }
-  yield* history.archivedOf?.(path) ?? [];
 }
 
 function presentVersion(present: Pick<PastVersion, 'stat' | 'data'> | undefined): PastVersion | undefined {

@@ -34,6 +34,19 @@ function padded(length: number): number {
   return (length + 3) & ~3;
 }
 
+/** The `PATH_A` that `NodeTable.hashPath` gives the znode at a path, which need not exist. */
+export function pathHashOf(path: Uint8Array): number {
+  const hasher = new WordHasher();
+  for (let start = 1, end; start < path.length; start = end + 1) {
+    end = path.indexOf(0x2f, start);
+    if (end < 0) end = path.length;
+    const words = new Int32Array(padded(end - start) >> 2);
+    new Uint8Array(words.buffer).set(path.subarray(start, end));
+    hasher.hash(words, 0, words.length, end - start, hasher.a, hasher.b);
+  }
+  return hasher.a;
+}
+
 /**
  * The rows of all znodes, with their names and values in an arena, and the sum of their digests.
  * `ColumnStore` maintains the tree structure on top of it.
