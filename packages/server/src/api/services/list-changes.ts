@@ -6,8 +6,8 @@ import { badArguments, type Failure } from '../../base/failure.js';
 import { zxidToBigint } from '../../base/zxid-codec.js';
 
 /** These limits keep a page within a few milliseconds of the event loop. */
-const VISITS_MAX = 10_000;
-const PAGE_CHANGES_MAX = 500;
+const VISITS_MAX = 50_000;
+const PAGE_CHANGES_MAX = 1_000;
 /** A page ends with the change that reaches this size. */
 const PAGE_BYTES_MAX = 512 * 1024;
 const TYPES = { created: p.ChangeType.CREATED, set: p.ChangeType.SET, deleted: p.ChangeType.DELETED };
@@ -25,12 +25,12 @@ export function listChanges(
   const start = startOf(history, floor, cursor);
   if (start === undefined) return badArguments('The cursor is not the next_cursor of a page.');
   const page = create(p.ListChangesResponseSchema, { rememberedAfterZxid: zxidToBigint(floor), reportsAuthors: true });
+  const rootBytes = Buffer.from(root);
   if (cursor === '') page.epochEndZxids = history.epochEnds.map(zxidToBigint);
   if (withArchive) {
     page.archivedThroughZxid = zxidToBigint(history.floor);
-    page.partialThroughZxid = zxidToBigint(history.archive.lostValuesThrough(Buffer.from(root)));
+    page.partialThroughZxid = zxidToBigint(history.archive.lostValuesThrough(rootBytes));
   }
-  const prefix = root === '/' ? root : `${root}/`;
   const view = new ChangeView();
   let bytes = 0;
   for (let position = start; read(history, position, view); position++) {
@@ -38,12 +38,10 @@ export function listChanges(
       page.nextCursor = `${view.epoch}:${view.counter}:${view.index}`;
       break;
     }
-    if (view.isEphemeral) continue;
-    const { path } = view;
-    if (path !== root && !path.startsWith(prefix)) continue;
-    const change = toMessage(view, path, showsCallers);
+    if (view.isEphemeral || !view.isWithin(rootBytes)) continue;
+    const change = toMessage(view, showsCallers);
     page.changes.push(change);
-    bytes += view.pathBytes.length + (change.previousData?.length ?? 0);
+    bytes += view.pathLength + (change.previousData?.length ?? 0);
   }
   return page;
 }
@@ -71,10 +69,10 @@ function startOf(history: ChangeHistory, floor: Zxid, cursor: string): number | 
   return low;
 }
 
-function toMessage(view: ChangeView, path: string, showsCaller: boolean): p.PastChange {
+function toMessage(view: ChangeView, showsCaller: boolean): p.PastChange {
   const change = create(p.PastChangeSchema, {
     type: TYPES[view.type],
-    path,
+    path: view.path,
     zxid: zxidToBigint(view.zxid),
     timeMs: view.timeMs,
     caller: showsCaller ? view.caller : '',
