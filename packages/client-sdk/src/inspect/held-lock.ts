@@ -25,7 +25,7 @@ export async function findHeldLock(
   if (paths.length === 0) return { ephemerals: [] };
   // A server lists the locks from its own state, which this read brings up to date.
   await client.exists(paths[0]!, options).catch(unlessForbidden);
-  const { ephemerals, redlockParents } = await search(client, paths, options.signal);
+  const { ephemerals, redlockParents } = await searchTop(client, paths, options.signal);
   for (const path of [...paths, ...redlockParents]) {
     const lock = await firstHeldLock(client, path, options).catch(unlessForbidden);
     if (lock !== undefined) return { lock, ephemerals };
@@ -50,7 +50,7 @@ async function firstHeldLock(client: Client, path: string, options: CallOptions)
 }
 
 /** Lists the top of the subtrees. The servers list redlocks only for their client's own root. */
-async function search(
+export async function searchTop(
   client: Client,
   paths: readonly string[],
   interrupted: AbortSignal | undefined,
@@ -59,9 +59,11 @@ async function search(
   const options = { signal: limit.signal, withStat: true, consistency: 'local' } as const;
   const queue = [...paths];
   const ephemerals: string[] = [];
-  for (let index = 0; index < Math.min(queue.length, LISTINGS_MAX); index += 1) {
-    const page = await client.listChildren(queue[index]!, options).catch(() => undefined);
-    for (const { path, stat } of page?.children ?? []) {
+  for (let listed = 0; listed < Math.min(queue.length, LISTINGS_MAX);) {
+    const level = queue.slice(listed, LISTINGS_MAX);
+    listed += level.length;
+    const pages = await Promise.all(level.map((path) => client.listChildren(path, options).catch(() => undefined)));
+    for (const { path, stat } of pages.flatMap((page) => page?.children ?? [])) {
       if (stat?.ephemeralOwner) ephemerals.push(path);
       else if (stat?.numChildren) queue.push(path);
     }

@@ -1,4 +1,4 @@
-import { type Child, type Client, isZklError } from '@zkl/client-sdk';
+import { type Child, isZklError } from '@zkl/client-sdk';
 import { showName } from '../../output/bytes.js';
 import type { Facts } from '../../output/facts.js';
 import type { JsonObject } from '../../output/output.js';
@@ -6,6 +6,7 @@ import { countOf, jsonStat, listStat } from '../../output/stat.js';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
 import type { OptionValues } from '../../framework/option-values.js';
 import { answer, callOptions, type Context, timed } from '../../framework/context.js';
+import { OrderedWalk } from './ordered-walk.js';
 import { attribution, readOptions, toReadOptions } from './register-commands.js';
 
 const listOptions = [
@@ -55,13 +56,13 @@ async function listChildren(context: Context, path: string, options: Options): P
   }
 }
 
-/** Walks depth-first. It holds one page per ancestor, so memory use depends only on the depth. */
 async function listSubtree(context: Context, path: string, options: Options): Promise<void> {
   const client = await context.connection.client();
   const read = toReadOptions(options);
   const began = performance.now();
   let listed = 0;
-  for await (const child of descendants(client, path, { ...read, ...callOptions(context) })) {
+  const walk = new OrderedWalk(client, () => ({ ...read, ...callOptions(context) }));
+  for await (const child of descendants(walk, path)) {
     listed += 1;
     showChild(context, options.stat === true ? child : { name: child.name, path: child.path }, child.path);
   }
@@ -78,19 +79,18 @@ async function summarize(context: Context, facts: Facts, object: JsonObject, cou
   if (output.json || output.isTerminal) await answer(context, facts, object, () => [output.style.quiet(count)]);
 }
 
-type Walk = Parameters<Client['children']>[1];
-
-async function* descendants(client: Client, path: string, options: Walk): AsyncGenerator<Child> {
-  for await (const child of client.children(path, { ...options, withStat: true })) {
-    yield child;
-    if (child.stat?.numChildren === 0) continue;
-    try {
-      yield* descendants(client, child.path, options);
-    } catch (error) {
-      // The child was deleted after its parent was listed, so it has no descendants.
-      if (!isZklError(error, 'NO_NODE')) throw error;
+async function* descendants(walk: OrderedWalk, path: string): AsyncGenerator<Child> {
+  for await (const { children } of walk.pages(path))
+    for (const child of children) {
+      yield child;
+      if (child.stat?.numChildren === 0) continue;
+      try {
+        yield* descendants(walk, child.path);
+      } catch (error) {
+        // The child was deleted after its parent was listed, so it has no descendants.
+        if (!isZklError(error, 'NO_NODE')) throw error;
+      }
     }
-  }
 }
 
 function showChild({ output }: Context, { name, path, stat }: Child, label: string): void {

@@ -1,10 +1,11 @@
-import { type Child, type ChildrenOptions, type Client, isZklError } from '@zkl/client-sdk';
+import { type Child, type ChildrenPage, isZklError } from '@zkl/client-sdk';
 import { showName } from '../../output/bytes.js';
 import type { Output } from '../../output/output.js';
 import { countOf, jsonStat } from '../../output/stat.js';
 import { type CommandSpec, defineCommand } from '../../framework/command.js';
 import { answer, callOptions, timed } from '../../framework/context.js';
 import { integerIn } from '../../framework/option-parsers.js';
+import { OrderedWalk } from './ordered-walk.js';
 import { attribution, readOptions, toReadOptions } from './register-commands.js';
 
 const LIMIT_DEFAULT = 1_000;
@@ -38,9 +39,13 @@ export const treeViewCommand: CommandSpec = defineCommand({
     const { output } = context;
     const read = toReadOptions(options);
     const walk: Walk = {
-      client: await context.connection.client(),
+      listings: new OrderedWalk(await context.connection.client(), () => ({
+        ...read,
+        ...callOptions(context),
+        // A page has no more names than the limit still allows.
+        pageSize: Math.max(1, Math.min(PAGE_SIZE_MAX, walk.limit - walk.shown)),
+      })),
       output,
-      call: { ...read, ...callOptions(context), withStat: true },
       depthMax: options.depth ?? Infinity,
       limit: options.limit ?? LIMIT_DEFAULT,
       shown: 0,
@@ -59,9 +64,8 @@ export const treeViewCommand: CommandSpec = defineCommand({
 });
 
 interface Walk {
-  readonly client: Client;
+  readonly listings: OrderedWalk;
   readonly output: Output;
-  readonly call: ChildrenOptions;
   readonly depthMax: number;
   readonly limit: number;
   shown: number;
@@ -71,15 +75,12 @@ interface Walk {
   readonly unreadable: string[];
 }
 
-/** Holds one page per ancestor, and fetches no more names than the limit still allows. */
-async function drawChildren(walk: Walk, path: string, indent: string, depth: number): Promise<{ zxid: bigint }> {
-  const { client, output } = walk;
-  let [startAfter, atLeast] = [undefined as string | undefined, walk.call.atLeast];
+async function drawChildren(walk: Walk, path: string, indent: string, depth: number): Promise<ChildrenPage> {
+  const { listings, output } = walk;
+  let page: ChildrenPage | undefined;
   let drawn = 0;
-  for (;;) {
-    const pageSize = Math.max(1, Math.min(PAGE_SIZE_MAX, walk.limit - walk.shown));
-    const page = await client.listChildren(path, { ...walk.call, pageSize, startAfter, atLeast });
-    if (depth === 1 && startAfter === undefined) drawLine(output, output.style.value(showName(path)));
+  for await (page of listings.pages(path, depth < walk.depthMax)) {
+    if (depth === 1 && drawn === 0) drawLine(output, output.style.value(showName(path)));
     for (const child of page.children) {
       if (walk.shown === walk.limit) {
         walk.isTruncated = true;
@@ -89,9 +90,8 @@ async function drawChildren(walk: Walk, path: string, indent: string, depth: num
       drawn += 1;
       await drawChild(walk, child, indent, depth, !page.more && child === page.children.at(-1));
     }
-    if (!page.more) return page;
-    [startAfter, atLeast] = [page.children.at(-1)?.name, page.zxid];
   }
+  return page!;
 }
 
 async function drawChild(walk: Walk, child: Child, indent: string, depth: number, isLast: boolean): Promise<void> {
