@@ -9,7 +9,7 @@ import { showName } from '../output/bytes.js';
 import type { JsonObject } from '../output/output.js';
 import { countOf } from '../output/stat.js';
 import { optionsOf, type Selection } from './selection.js';
-import type { ZnodeChanges } from './znode-changes.js';
+import { writesOf, type ZnodeChanges } from './znode-changes.js';
 
 /** One client's successive writes of one kind, without a pause. */
 export interface Line {
@@ -48,24 +48,17 @@ export function linesOf(
   znodes: ZnodeChanges,
 ): Line[] {
   const isWhole = rememberedAfter === 0n || (changes[0]?.type === 'created' && changes[0].path === root);
-  const writes: PastChange[][] = [];
-  for (const change of changes) {
-    if (znodes.isRoutine(change)) continue;
-    if (writes.at(-1)?.[0]!.zxid !== change.zxid) writes.push([]);
-    writes.at(-1)!.push(change);
-  }
   const lines: Line[] = [];
   const lastOf = new Map<bigint, Line>();
-  for (const write of writes) {
+  for (const write of writesOf(changes.filter((change) => !znodes.isRoutine(change)))) {
     const { author, timeMs, type } = write.at(-1)!;
     let line = lastOf.get(author);
     const before = line?.changes.at(-1);
     if (line === undefined || author === 0n || before!.type !== type || timeMs - before!.timeMs > PAUSE_MS) {
       const mayBeCut = line === undefined && !isWhole && timeMs - sinceMs <= PAUSE_MS;
-      lines.push((line = { changes: [], writes: 0, mayBeCut }));
+      lines.push((line = { changes: write, writes: 0, mayBeCut }));
       lastOf.set(author, line);
-    }
-    for (const change of write) line.changes.push(change);
+    } else for (const change of write) line.changes.push(change);
     line.writes += 1;
   }
   return lines;
@@ -126,7 +119,7 @@ function select(lines: readonly Line[], { limit, isWanted }: ListOptions): { sho
   const shown: Line[] = [];
   for (const line of wanted.toReversed()) {
     if (shown.length === (limit ?? LIMIT_DEFAULT)) break;
-    const key = [...new Set(line.changes.map(({ type, path }) => type + path))].join('\0');
+    const key = limit === undefined ? [...new Set(line.changes.map(({ type, path }) => type + path))].join('\0') : '';
     repeats.set(key, (repeats.get(key) ?? 0) + 1);
     if (limit !== undefined || repeats.get(key)! <= REPEATS_MAX) shown.push(line);
   }

@@ -101,7 +101,7 @@ export async function writeUndo(context: Context, undo: Undo): Promise<number> {
 /** The author of this command's own write. A failure here must not hide the result. */
 async function authorAt(context: Context, root: string, zxid: bigint): Promise<Selection['by']> {
   const client = await context.connection.client();
-  const listed = listChanges(client, root, zxid, () => true, callOptions(context));
+  const listed = listChanges(client, root, zxid, () => true, { ...callOptions(context), from: zxid });
   const own = (await listed.catch(() => undefined))?.changes.at(-1);
   return own?.zxid === zxid && own.author !== 0n ? new Set([own.author]) : undefined;
 }

@@ -10,35 +10,27 @@ type Draft = { -readonly [Key in keyof Change]: Change[Key] };
 export class ZnodeChanges {
   readonly recipes: RecipeZnodes;
   readonly #root: string;
-  /** By absolute path, oldest first. */
-  readonly #byPath = new Map<string, Draft[]>();
+  readonly #present: Snapshot;
+  readonly #listed: readonly PastChange[];
+  #index: ReadonlyMap<string, Draft[]> | undefined;
   readonly #listedAttributionOf = this.attributionsAfter(0n);
 
+  /** @param present - It must stay readable while this object is used. */
   constructor(present: Snapshot, listed: readonly PastChange[]) {
     const { root } = present;
     this.#root = root;
+    this.#present = present;
+    this.#listed = listed;
     this.recipes = new RecipeZnodes(root);
-    const writes: Draft[][] = [];
-    for (const past of listed) {
-      if (writes.at(-1)?.[0]!.zxid !== past.zxid) writes.push([]);
-      const change = toChange(root, past, writes.at(-1)!);
-      writes.at(-1)!.push(change);
-      const earlier = this.#byPath.get(change.path);
-      if (earlier === undefined) this.#byPath.set(change.path, [change]);
-      // The servers list only the value that a change has replaced.
-      else if (earlier.at(-1)!.type !== 'deleted') earlier.at(-1)!.after = change.before;
-      earlier?.push(change);
-    }
-    for (const entry of present) {
-      const path = toAbsolute(root, entry.path);
-      this.recipes.observe(path, entry);
-      const last = this.#byPath.get(path)?.at(-1);
-      if (last !== undefined && last.type !== 'deleted') last.after = entry.data;
-    }
-    for (const write of writes)
-      for (const { type, path, before, deleted } of write)
-        if (type !== 'created') this.recipes.observe(path, deleted ?? { path, data: before });
-    findExtents(writes);
+    for (const entry of present) this.recipes.observe(toAbsolute(root, entry.path), entry);
+    for (const { type, path, previousData: data, deleted } of listed)
+      if (type !== 'created')
+        this.recipes.observe(path, deleted ? toEntry(toRelative(root, path), data, deleted) : { path, data });
+  }
+
+  /** Built on first use, because a list of changes needs it only for the znodes of recipes. */
+  get #byPath(): ReadonlyMap<string, Draft[]> {
+    return (this.#index ??= indexByPath(this.#present, this.#listed));
   }
 
   /** The changes of a znode after a zxid, oldest first. */
@@ -109,17 +101,44 @@ export class ZnodeChanges {
   }
 }
 
-function toChange(
-  root: string,
-  { type, path, zxid, author, previousData, deleted }: PastChange,
-  write: Draft[],
-): Draft {
+/** Groups successive changes by their zxid. */
+export function* writesOf(changes: readonly PastChange[]): Generator<PastChange[]> {
+  for (let start = 0, end = 0; start < changes.length; start = end) {
+    while (changes[end]?.zxid === changes[start]!.zxid) end += 1;
+    yield changes.slice(start, end);
+  }
+}
+
+/** The changes by absolute path, oldest first. */
+function indexByPath(present: Snapshot, listed: readonly PastChange[]): Map<string, Draft[]> {
+  const { root } = present;
+  const byPath = new Map<string, Draft[]>();
+  const writes = Array.from(writesOf(listed), (changes) => changes.map((past) => toChange(root, past)));
+  for (const write of writes)
+    for (const change of write) {
+      change.write = write;
+      const earlier = byPath.get(change.path) ?? [];
+      // The servers list only the value that a change has replaced.
+      if (earlier.length > 0 && earlier.at(-1)!.type !== 'deleted') earlier.at(-1)!.after = change.before;
+      // Most znodes have few changes, and `push` would reserve space for 16 more.
+      if (earlier.length < 8) byPath.set(change.path, earlier.concat(change));
+      else earlier.push(change);
+    }
+  for (const { path, data } of present) {
+    const last = byPath.get(toAbsolute(root, path))?.at(-1);
+    if (last !== undefined && last.type !== 'deleted') last.after = data;
+  }
+  findExtents(writes);
+  return byPath;
+}
+
+function toChange(root: string, { type, path, zxid, author, previousData, deleted }: PastChange): Draft {
   return {
     type,
     path,
     zxid,
     author,
-    write,
+    write: [],
     before: type === 'created' ? undefined : previousData,
     after: type === 'deleted' ? undefined : null,
     followsEphemeral: deleted?.afterEphemeral === true,

@@ -39,7 +39,8 @@ export interface ChangeListing {
 }
 
 /**
- * Lists the changes at or below `path`, up to the zxid `until`.
+ * Lists the changes at or below `path`, up to the zxid `until`. With `from`, the listing starts at
+ * that write, and has no `epochEnds`.
  *
  * @param isEnough - If it returns false, the other servers are asked too, because the change
  *   history of each one reaches back only to its own last start.
@@ -49,13 +50,13 @@ export async function listChanges(
   path: string,
   until: bigint,
   isEnough: (listing: ChangeListing) => boolean,
-  options: CallOptions,
+  { from, ...options }: CallOptions & { readonly from?: bigint },
 ): Promise<ChangeListing> {
   const { caller } = client as Client & { readonly caller: Caller };
   const access = caller.clusterAccess;
   const soon = { ...options, timeoutMs: OTHER_TIMEOUT_MS };
   const listAt = (endpoint?: Endpoint): Promise<ChangeListing> =>
-    allPages(caller, until, (cursor) => {
+    allPages(caller, from, until, (cursor) => {
       const request = { path: caller.rooted(path), cursor, atLeastZxid: until, withArchive: true };
       const method = InspectService.method.listChanges;
       const result = (reply: ListChangesResponse): ListChangesResponse => reply;
@@ -84,17 +85,18 @@ function ignoreIfDown(error: unknown): undefined {
 
 async function allPages(
   caller: Caller,
+  from: bigint | undefined,
   until: bigint,
   ask: (cursor: string) => Promise<ListChangesResponse>,
 ): Promise<ChangeListing> {
-  const found: ProtoChange[] = [];
+  const found: PastChange[] = [];
   const epochEnds: bigint[] = [];
   let [rememberedAfter, archivedThrough, partialThrough] = [0n, 0n, 0n];
   let sinceMs = 0;
-  let cursor = '';
+  let cursor = from === undefined ? '' : `${from >> 32n}:${from & 0xffff_ffffn}:0`;
   do {
     const page = await ask(cursor);
-    found.push(...page.changes);
+    for (const change of page.changes) found.push(toPastChange(caller, change, found.at(-1)));
     // Changes can be evicted between two pages, or another server can respond.
     if (page.rememberedAfterZxid > rememberedAfter) rememberedAfter = page.rememberedAfterZxid;
     if (page.archivedThroughZxid > archivedThrough) archivedThrough = page.archivedThroughZxid;
@@ -103,20 +105,22 @@ async function allPages(
     sinceMs = Math.max(sinceMs, page.changesSinceMs);
     cursor = page.nextCursor;
   } while (cursor !== '' && (found.at(-1)?.zxid ?? 0n) <= until);
-  const changes = found
-    .filter(({ zxid }) => zxid > rememberedAfter && zxid <= until)
-    .map(
-      ({ type, path, zxid, timeMs, caller: name, author, dataLength, previousData = null, deleted }): PastChange => ({
-        type: type === ProtoType.CREATED ? 'created' : type === ProtoType.SET ? 'set' : 'deleted',
-        path: caller.unrooted(path),
-        caller: name,
-        author,
-        zxid,
-        timeMs,
-        dataLength,
-        previousData,
-        deleted,
-      }),
-    );
+  const changes = found.filter(({ zxid }) => zxid > rememberedAfter && zxid <= until);
   return { changes, rememberedAfter, sinceMs, archivedThrough, partialThrough, epochEnds };
+}
+
+/** Equal values are shared with the change before, because each copy would take memory. */
+function toPastChange(caller: Caller, change: ProtoChange, before: PastChange | undefined): PastChange {
+  const { type, path, zxid, timeMs, caller: name, author, dataLength, previousData = null, deleted } = change;
+  return {
+    type: type === ProtoType.CREATED ? 'created' : type === ProtoType.SET ? 'set' : 'deleted',
+    path: caller.unrooted(path),
+    caller: name === before?.caller ? before.caller : name,
+    author: author === before?.author ? before.author : author,
+    zxid: zxid === before?.zxid ? before.zxid : zxid,
+    timeMs,
+    dataLength,
+    previousData,
+    deleted,
+  };
 }

@@ -12,6 +12,7 @@ import { lastChangesOf, showLastChanges } from '../../undo/change-list.js';
 import { partialNote, reaches } from '../../undo/earlier-state.js';
 import { RecentChanges } from '../../undo/recent-changes.js';
 import { type ChangeListOptions, showChange } from './backup-history.js';
+import { limitGarbage } from './limit-garbage.js';
 
 const LIMIT_DEFAULT = 100;
 
@@ -26,6 +27,7 @@ export async function showRecentChanges(
   requirePath(path);
   const since = options.since === undefined ? undefined : parseMoment('--since', options.since);
   await requirePast(context, path, since);
+  using _limit = limitGarbage();
   using present = await readSubtree(context, path, { withAttributes: true });
   const recent = await RecentChanges.read(context, present, (each) => since !== undefined && reaches(each, since));
   const { listing } = recent;

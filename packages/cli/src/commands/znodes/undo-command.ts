@@ -1,6 +1,7 @@
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
 import { integerIn } from '../../framework/option-parsers.js';
 import { dropAcls } from '../../transfer/transfer-options.js';
+import { limitGarbage } from './limit-garbage.js';
 
 const undoOptions = [
   {
@@ -47,6 +48,8 @@ export const undoCommand: CommandSpec = defineCommand({
   ],
   isWrite: true,
   options: undoOptions,
-  run: async (context, [path = ''], options) =>
-    (await import('../../undo/run-undo.js')).runUndo(context, path, options),
+  run: async (context, [path = ''], options) => {
+    using _limit = limitGarbage();
+    return await (await import('../../undo/run-undo.js')).runUndo(context, path, options);
+  },
 });
