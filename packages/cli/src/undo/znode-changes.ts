@@ -4,8 +4,6 @@ import type { Snapshot } from '../transfer/snapshot.js';
 import { attributionOf, type Change, isSameValue } from './decide.js';
 import { RecipeZnodes } from './recipe-znodes.js';
 
-type Draft = { -readonly [Key in keyof Change]: Change[Key] };
-
 /** The listed changes of a subtree by znode, each with its result and its attribution. */
 export class ZnodeChanges {
   readonly recipes: RecipeZnodes;
@@ -102,7 +100,7 @@ export class ZnodeChanges {
 }
 
 /** Groups successive changes by their zxid. */
-export function* writesOf(changes: readonly PastChange[]): Generator<PastChange[]> {
+export function* writesOf<T extends { readonly zxid: bigint }>(changes: readonly T[]): Generator<T[]> {
   for (let start = 0, end = 0; start < changes.length; start = end) {
     while (changes[end]?.zxid === changes[start]!.zxid) end += 1;
     yield changes.slice(start, end);
@@ -113,10 +111,10 @@ export function* writesOf(changes: readonly PastChange[]): Generator<PastChange[
 function indexByPath(present: Snapshot, listed: readonly PastChange[]): Map<string, Draft[]> {
   const { root } = present;
   const byPath = new Map<string, Draft[]>();
-  const writes = Array.from(writesOf(listed), (changes) => changes.map((past) => toChange(root, past)));
-  for (const write of writes)
+  const changes = listed.map((past) => new Draft(root, past));
+  for (const write of writesOf(changes))
     for (const change of write) {
-      change.write = write;
+      if (write.length > 1) change.sharedWrite = write;
       const earlier = byPath.get(change.path) ?? [];
       // The servers list only the value that a change has replaced.
       if (earlier.length > 0 && earlier.at(-1)!.type !== 'deleted') earlier.at(-1)!.after = change.before;
@@ -128,24 +126,56 @@ function indexByPath(present: Snapshot, listed: readonly PastChange[]): Map<stri
     const last = byPath.get(toAbsolute(root, path))?.at(-1);
     if (last !== undefined && last.type !== 'deleted') last.after = data;
   }
-  findExtents(writes);
+  findExtents(changes);
   return byPath;
 }
 
-function toChange(root: string, { type, path, zxid, author, previousData, deleted }: PastChange): Draft {
-  return {
-    type,
-    path,
-    zxid,
-    author,
-    write: [],
-    before: type === 'created' ? undefined : previousData,
-    after: type === 'deleted' ? undefined : null,
-    followsEphemeral: deleted?.afterEphemeral === true,
-    isExpiry: deleted?.expired === true,
-    extent: undefined,
-    deleted: deleted && toEntry(toRelative(root, path), previousData, deleted),
-  };
+/** A listed change, and what follows from the others. Getters keep each instance small. */
+class Draft implements Change {
+  readonly #past: PastChange;
+  readonly deleted: Entry | undefined;
+  after: Value;
+  extent: Change['extent'] = undefined;
+  /** Undefined if the write has no other change. */
+  sharedWrite: readonly Draft[] | undefined = undefined;
+
+  constructor(root: string, past: PastChange) {
+    this.#past = past;
+    this.deleted = past.deleted && toEntry(toRelative(root, past.path), past.previousData, past.deleted);
+    this.after = past.type === 'deleted' ? undefined : null;
+  }
+
+  get type(): Change['type'] {
+    return this.#past.type;
+  }
+
+  get path(): string {
+    return this.#past.path;
+  }
+
+  get zxid(): bigint {
+    return this.#past.zxid;
+  }
+
+  get author(): bigint {
+    return this.#past.author;
+  }
+
+  get write(): readonly Draft[] {
+    return this.sharedWrite ?? [this];
+  }
+
+  get before(): Value {
+    return this.type === 'created' ? undefined : this.#past.previousData;
+  }
+
+  get followsEphemeral(): boolean {
+    return this.#past.deleted?.afterEphemeral === true;
+  }
+
+  get isExpiry(): boolean {
+    return this.#past.deleted?.expired === true;
+  }
 }
 
 function toEntry(path: string, data: Value, znode: NonNullable<PastChange['deleted']>): Entry {
@@ -158,11 +188,11 @@ function toEntry(path: string, data: Value, znode: NonNullable<PastChange['delet
  * if an ancestor is deleted by a write of its own before anything new is created. Containers do
  * not count, because the servers delete those.
  */
-function findExtents(writes: readonly Draft[][]): void {
+function findExtents(changes: readonly Draft[]): void {
   const dismantled = new Set<string>();
   const hasDismantledAncestor = (path: string): boolean =>
     path !== '' && (dismantled.has(parentOf(path)) || hasDismantledAncestor(parentOf(path)));
-  for (const write of writes.toReversed()) {
+  for (const write of writesOf(changes.toReversed())) {
     const deletions = write.filter(({ deleted }) => deleted);
     const parents = new Set(deletions.filter(({ deleted }) => deleted!.sequence).map(({ path }) => path));
     for (const change of deletions) {

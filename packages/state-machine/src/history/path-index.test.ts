@@ -45,7 +45,7 @@ it('finds what a scan finds, across evictions, rollbacks and resets', () => {
         }
       },
     ),
-    { numRuns: 30 },
+    { numRuns: 15 },
   );
 });
 

@@ -49,7 +49,7 @@ export const undoCommand: CommandSpec = defineCommand({
   isWrite: true,
   options: undoOptions,
   run: async (context, [path = ''], options) => {
-    using _limit = limitGarbage();
+    using _limit = limitGarbage(20);
     return await (await import('../../undo/run-undo.js')).runUndo(context, path, options);
   },
 });
