@@ -7,7 +7,6 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { acquireLease, enqueue } from '@zkl/client-sdk';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { fileOf } from '../simulation/load-program.js';
 import { Cleanup } from '../support/cleanup.js';
 import { ProcessCluster } from '../support/process-cluster.js';
 import { until } from '../support/until.js';
@@ -107,7 +106,7 @@ async function startQueueWorkers(cleanup: Cleanup, project: Project): Promise<Co
 /** Two instances of the router, each of which owns one key and looks up the other. */
 async function startOwners(): Promise<void> {
   type Host = (key: string, held: { signal: AbortSignal }, serve: (loaded: object) => void) => Promise<void>;
-  const { createRouter } = (await import(fileOf('docs/owners.md', '// router.ts'))) as {
+  const { createRouter } = (await import(join(ROOT, 'examples/rooms/router.ts'))) as {
     createRouter: (...given: [unknown, string, Host]) => (key: string, isForwarded: boolean) => Promise<unknown>;
   };
   const host: Host = async (_, { signal }, serve) => {

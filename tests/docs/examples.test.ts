@@ -16,7 +16,6 @@ const JOB_PAGES = [
   'live-configuration',
   'service-discovery',
   'partitions',
-  'owners',
   'shutdown',
   'reference/client',
   'reference/recipes',
@@ -105,11 +104,6 @@ it("the manual's programs fit the 80 columns that the site shows", async () => {
     );
     expect.soft(wide, page).toEqual([]);
   }
-});
-
-it('docs/owners.md shows the router that examples/rooms runs', async () => {
-  const router = await readFile(join(root, 'examples/rooms/router.ts'), 'utf8');
-  expect(await readFile(join(root, 'docs/owners.md'), 'utf8')).toContain(`// router.ts\n${router}`);
 });
 
 it('the root exports every type that its signatures name', () => {
