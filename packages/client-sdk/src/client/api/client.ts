@@ -142,10 +142,10 @@ export interface Client extends Calls, AsyncDisposable {
    * Calls `callback` when the client switches to a cluster with a different cluster UUID: the
    * cluster was bootstrapped again (`replaced`) or restored from a backup (`restored`). By then the
    * client's sessions have expired, and calls that depended on the lost data have rejected with
-   * `OTHER_HISTORY`. Watches continue with a `reset` event. The client never switches while any
-   * server still has the data of the old cluster UUID. It also reports `restored`, with an
-   * unchanged UUID, if the cluster has lost a write that this client has seen. Returns a function
-   * that unsubscribes.
+   * `OTHER_HISTORY`. Watches continue with a `reset` event. The client does not switch while a
+   * server that responds has the old cluster UUID, unless the old cluster has no leader and a
+   * restored one has. It also reports `restored`, with an unchanged UUID, if the cluster has lost a
+   * write that this client has seen. Returns a function that unsubscribes.
    */
   onHistory(callback: (change: HistoryChange) => void): () => void;
 

@@ -50,9 +50,9 @@ type Asked = UnaryResult<ListMembersResponse> | Failure;
 export type ProofFailure = Failure | { readonly kind: 'other' } | undefined;
 
 /**
- * Tracks the cluster UUID of the data that the client works with, so that the client never switches
- * to other data while some server still has the known data. Every response is checked. If a server
- * reports a different cluster UUID, or refuses a request because of one, all endpoints are queried.
+ * Tracks the cluster UUID of the data that the client works with, so that the client switches to
+ * other data only by the rules of `judge`. Every response is checked. If a server reports a
+ * different cluster UUID, or refuses a request because of one, all endpoints are queried.
  */
 export class ClusterUuids {
   /** Called when the client switches to a new cluster UUID, before any request is sent under it. */

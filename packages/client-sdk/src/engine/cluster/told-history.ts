@@ -64,8 +64,9 @@ export interface HistoryAnswer {
 
 /**
  * Decides which cluster the client uses. It stays with the known cluster UUID while any server has
- * it. Otherwise it switches to a restored copy. It switches to an unrelated cluster only if more
- * than half of the configured endpoints report that cluster.
+ * it, unless none of those has a leader and a restored copy has one. Otherwise it switches to a
+ * restored copy. It switches to an unrelated cluster only if more than half of the configured
+ * endpoints report that cluster.
  */
 export function judge(known: KnownHistory, answers: readonly HistoryAnswer[], ownEndpoints: number): Finding {
   const others = answers.filter(({ isSame }) => isSame === false);
