@@ -21,12 +21,13 @@ function watchCall(delivery: DeliveryQueue, contentType: string, isLeader = true
   const context = { method: WatchService.method.watch, signal: new AbortController().signal, values };
   let stream!: RpcStream;
   const messages = throughConnect((opened) => (stream = opened), [], context as unknown as HandlerContext);
+  const frames: Uint8Array[] = [];
   const done = (async () => {
-    while ((await messages.next()).done !== true);
+    for await (const frame of responses.replaceIn(messages as AsyncIterable<never>)) frames.push(frame);
   })();
   const call = { onWritable: () => undefined, leaderId: () => 1, pacesWriters: () => isLeader };
   const output = new WatchCallOutput(stream, delivery, call);
-  return { stream, output, frames: responses.frames, done };
+  return { stream, output, frames, done };
 }
 
 function largeRun(): EventRun {
