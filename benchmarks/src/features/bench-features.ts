@@ -35,7 +35,8 @@ const PLAIN_SETTINGS = { scale: 10, repeatMs: 1_000 };
 export async function benchFeatures(options: FeaturesOptions, print: (line: string) => void): Promise<void> {
   await using cleanup = new Cleanup();
   const bundle = await bundlerOf(cleanup, options.commit);
-  const serverProgram = await bundle('packages/server', 'src/bin/zkl-server.ts');
+  // Only the published entry point provides the native base64 that JSON responses depend on.
+  const serverProgram = await bundle('packages/server', 'src/bin/launch.ts');
   const used = new Set<string>();
   const module = (await import(await bundle('benchmarks', 'src/features/sdk.ts'))) as Sdk;
   const sdk = new Proxy(module, { get: (_, name: keyof Sdk) => (used.add(name), module[name]) });
