@@ -28,7 +28,6 @@ function withOneBlock(apply: (block: Block) => void, inMemory = true, options: P
     memoryStart: () => ({ epoch: 0, counter: 0 }),
     mayApply: () => true,
     isLongWrite: () => false,
-    beforeLongWrite: () => undefined,
     afterLongWrite: () => undefined,
     resultsWanted: () => false,
     onResults: () => undefined,
@@ -179,8 +178,7 @@ async function turnsOf(durationsMs: number[], source: string, betweenMs = 0): Pr
     clock: { ...systemClock, monotonicMs: () => nowMs, nextTurn: (turn) => due.push(turn) },
     fromMemory: () => (source === 'memory' ? { kind: 'blocks', blocks } : { kind: 'gone' }),
     memoryStart: () => endOf(blocks.at(-1)!),
-    isLongWrite: (block) => durationOf(block) >= 100,
-    beforeLongWrite: () => events.at(-1)!.push('flush'),
+    isLongWrite: (block) => durationOf(block) >= 100 && events.at(-1)!.push('yield') > 0,
     afterLongWrite: (durationMs) => events.at(-1)!.push(`took ${durationMs}`),
   });
   applier.commitTo(endOf(blocks.at(-1)!));
@@ -208,9 +206,9 @@ describe.each(['memory', 'disk'])('the applier, with blocks from %s,', (source) 
 
   it('gives a long write its own iteration, after one in which the sockets can send', async () => {
     expect(await turnsOf([1, 300, 200, 1], source)).toEqual([
-      '1, flush',
+      '1, yield',
       '300, took 300',
-      'flush',
+      'yield',
       '200, took 200',
       '1',
     ]);

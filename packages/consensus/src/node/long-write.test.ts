@@ -25,8 +25,11 @@ function memberOf(id: number, network: LoopbackNetwork) {
     state.events.push('apply');
     return apply(block);
   };
-  transport.send = (to, message) => void (state.isSilent || send(to, message));
-  transport.flush = () => void state.events.push('flush');
+  transport.send = (to, message) => {
+    // A real transport writes to its socket in a microtask.
+    if (message.kind === 'commit') queueMicrotask(() => state.events.push('commit'));
+    if (!state.isSilent) send(to, message);
+  };
   const node = new ConsensusNode({
     id,
     voters: [1, 2],
@@ -70,6 +73,7 @@ describe.each(['leader', 'follower'] as const)('a %s whose peer falls silent', (
     const scene = await start();
     const [member, peer] = [scene[role], scene[role === 'leader' ? 'follower' : 'leader']];
     member.blockMs = 1_500;
+    member.events.length = 0;
     scene.leader.write(work);
     await pass(20);
     return { ...scene, member, peer };
@@ -77,13 +81,13 @@ describe.each(['leader', 'follower'] as const)('a %s whose peer falls silent', (
 
   it('waits as much longer as its long write has taken', async () => {
     const { member, peer } = await afterWrite(LONG);
-    expect(member.events).toEqual(['flush', 'apply']);
+    expect(member.events).toEqual(role === 'leader' ? ['commit', 'apply'] : ['apply']);
     expect(await graceMs(member, peer)).toBe(1_500);
   });
 
   it('waits no longer after an ordinary write, however slow', async () => {
     const { member, peer } = await afterWrite(LONG - 1);
-    expect(member.events).toEqual(['apply']);
+    expect(member.events).toContain('apply');
     expect(await graceMs(member, peer)).toBe(0);
   });
 
@@ -111,7 +115,6 @@ describe('a leader whose follower falls silent', () => {
     follower.isSilent = true;
     // Its slow turns also delay its ticks.
     await pass(1_100);
-    expect(leader.events).not.toContain('flush');
     expect(leader.node.status.serving).toBe(waits);
   });
 

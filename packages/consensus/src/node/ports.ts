@@ -231,12 +231,6 @@ export interface PeerTransport {
    */
   send(to: ServerId, message: Message): void;
   /**
-   * Sends the messages that wait for a timer. The next event loop iteration will take long.
-   *
-   * @internal
-   */
-  flush?(): void;
-  /**
    * Streams a snapshot with backpressure, separately from the messages. Rejects unless the whole
    * snapshot arrived.
    */

@@ -24,11 +24,16 @@ export class TurnScheduler {
     this.#turn = turn;
   }
 
+  /** Whether the latest blocks show a light load. */
+  get isLight(): boolean {
+    return this.#lightBlocks === LIGHT_BLOCKS;
+  }
+
   /** @param isUrgent - Under a light load, run the turn right after the current event. */
   schedule(isUrgent: boolean): void {
     if (this.#isDue) return;
     this.#isDue = true;
-    if (isUrgent && this.#lightBlocks === LIGHT_BLOCKS && this.#clock.soon !== undefined) this.#clock.soon(this.#turn);
+    if (isUrgent && this.isLight && this.#clock.soon !== undefined) this.#clock.soon(this.#turn);
     else this.#clock.nextTurn(this.#turn);
   }
 

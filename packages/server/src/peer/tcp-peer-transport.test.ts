@@ -1,6 +1,7 @@
 // @module-tag stepped-clock
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { Socket } from 'node:net';
 import { fileURLToPath } from 'node:url';
 import type { Block, Message, ServerId } from '@zkl/consensus';
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
@@ -61,15 +62,17 @@ function append(payloadBytes: number): Message {
   return { kind: 'append', attempt: 1, blocks: [block], committed: { epoch: 0, counter: 0 } };
 }
 
-it('drops a commit that an append of the same attempt follows, and keeps the others in order', async () => {
+it('writes a commit to its socket before the event loop continues', async () => {
   const cluster = await open([1, 2]);
   const events = await cluster.start();
-  const commit = (attempt: number): Message => ({ kind: 'commit', attempt, committed: { epoch: 0, counter: 0 } });
-  const sent = [commit(1), append(1), commit(1), numbered(1), commit(2), append(1), commit(1)];
-  for (const message of sent) cluster.get(1).transport.send(2, message);
+  using write = vi.spyOn(Socket.prototype, 'write');
+  const commit: Message = { kind: 'commit', attempt: 1, committed: { epoch: 1, counter: 7 } };
+  cluster.get(1).transport.send(2, commit);
+  await Promise.resolve();
+  expect(write).toHaveBeenCalledOnce();
   const received = events.get(2)!.messages;
-  await until(() => received.length === 6);
-  expect(received.map(({ message }) => message.kind)).toEqual(sent.slice(1).map(({ kind }) => kind));
+  await until(() => received.length === 1);
+  expect(received[0]!.message).toEqual(commit);
 });
 
 describe('a loss', () => {

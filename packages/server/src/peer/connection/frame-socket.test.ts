@@ -1,9 +1,8 @@
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { FrameCursor } from '../frames/frame-cursor.js';
 import { FrameSocket } from './frame-socket.js';
-import { decodeMessage, encodeMessage } from '../messages/message-codec.js';
+import { encodeMessage } from '../messages/message-codec.js';
 import type { PeerError } from '../peer-error.js';
 import { until } from '../../testing/peer-cluster.js';
 
@@ -47,23 +46,6 @@ describe('FrameSocket', () => {
     expect(writes.flatMap((write) => write.mock.calls).length).toBe(0);
     await until(() => received.length === 200);
     expect(writes.flatMap((write) => write.mock.calls).length).toBe(1);
-  });
-
-  it('sends a held commit with the next frame, or alone if none follows', async () => {
-    const [socket, other] = await pair();
-    const frames = new FrameSocket(socket, sizes);
-    const write = vi.spyOn(socket, '_write');
-    const kinds: (string | undefined)[] = [];
-    new FrameSocket(other, sizes).read((frame) => kinds.push(decodeMessage(new FrameCursor(frame))?.kind));
-    const commit = { kind: 'commit', attempt: 1, committed: { epoch: 1, counter: 1 } } as const;
-    frames.sendWithNext(commit);
-    encodeMessage(frames.writer, { kind: 'leaving', attempt: 1 });
-    frames.flushSoon();
-    await until(() => kinds.length === 2);
-    expect(write.mock.calls.length).toBe(1);
-    frames.sendWithNext(commit);
-    await until(() => kinds.length === 3);
-    expect(kinds).toEqual(['leaving', 'commit', 'commit']);
   });
 
   it('ends when too much waits, in a later step than the one that wrote', async () => {

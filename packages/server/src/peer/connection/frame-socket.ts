@@ -1,14 +1,9 @@
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import type { Message } from '@zkl/consensus';
 import { FrameReader } from '../frames/frame-reader.js';
 import { FrameWriter } from '../frames/frame-writer.js';
 import { encodeRefusal } from '../messages/handshake-codec.js';
-import { encodeMessage } from '../messages/message-codec.js';
 import { PeerError, peerErrorOf, REFUSAL_CODES, type RefusalCode } from '../peer-error.js';
-import { BatchingDelay } from './batching-delay.js';
-
-type Commit = Extract<Message, { kind: 'commit' }>;
 
 /**
  * How long a closing connection stays open, so that the peer can read the last frames, such as the
@@ -18,8 +13,8 @@ const LINGER_MS = 1_000;
 
 /**
  * Sends and receives frames on a socket. Frames that are written synchronously are batched into one
- * socket write, in a microtask; only `sendWithNext` waits for a timer. The socket is paused
- * whenever no frame handler is set, which applies backpressure to the peer.
+ * socket write, in a microtask. The socket is paused whenever no frame handler is set, which
+ * applies backpressure to the peer.
  */
 export class FrameSocket {
   readonly writer = new FrameWriter();
@@ -33,10 +28,10 @@ export class FrameSocket {
   readonly binding: Buffer;
   /** Set whenever data arrives. The liveness check resets it once per ping interval. */
   hasReceived = false;
-  /** A commit that the next flush encodes, unless a later message makes it redundant. */
-  heldCommit: Commit | undefined;
   /** Called when data has arrived that ends inside a frame, with that frame's bytes so far. */
   onPartialFrame: ((bytes: number) => void) | undefined;
+  /** Called at the start of a scheduled flush, to add frames to the same socket write. */
+  beforeFlush: (() => void) | undefined;
   readonly #socket: Socket;
   readonly #reader: FrameReader;
   readonly #bufferedBytesMax: number;
@@ -46,10 +41,6 @@ export class FrameSocket {
   #error: PeerError | undefined;
   #draining = false;
   #flushQueued = false;
-  readonly #delay = new BatchingDelay();
-  #delayTimer: NodeJS.Timeout | undefined;
-  /** The time at which `heldCommit` is sent even if nothing else is. */
-  #delayEndMs = 0;
 
   /** @param head - Bytes of the first frames that were already read from the socket. */
   constructor(
@@ -150,37 +141,12 @@ export class FrameSocket {
     if (this.#flushQueued) return;
     this.#flushQueued = true;
     queueMicrotask(() => {
+      this.beforeFlush?.();
       // The limit is checked in the microtask, so that a caller is never notified of a disconnect
       // while it is still in the middle of sending.
       if (this.bufferedBytes > this.#bufferedBytesMax) this.close(this.#tooSlow());
-      else {
-        this.#delay.onUrgentWrite(performance.now());
-        this.flush();
-      }
+      else this.flush();
     });
-  }
-
-  /**
-   * Holds a commit back for a few milliseconds. Under load an append follows and replaces it, so
-   * the follower wakes up only once. Clients are not delayed, because the reply to a forwarded
-   * write or a read flushes the commit too.
-   */
-  sendWithNext(commit: Commit): void {
-    this.heldCommit = commit;
-    if (this.#flushQueued) return;
-    const { waitMs } = this.#delay;
-    this.#delayEndMs = performance.now() + waitMs;
-    this.#delayTimer ??= setTimeout(() => this.#flushDelayed(), waitMs);
-  }
-
-  #flushDelayed(): void {
-    this.#delayTimer = undefined;
-    if (this.heldCommit === undefined || this.#flushQueued) return;
-    const leftMs = this.#delayEndMs - performance.now();
-    // If time remains, the frames that started this timer were already sent, and newer delayed
-    // frames have a later deadline.
-    if (leftMs >= 1) this.#delayTimer = setTimeout(() => this.#flushDelayed(), leftMs);
-    else this.flush();
   }
 
   #tooSlow(): PeerError {
@@ -194,8 +160,6 @@ export class FrameSocket {
    */
   flush(): boolean {
     this.#flushQueued = false;
-    if (this.heldCommit !== undefined) encodeMessage(this.writer, this.heldCommit);
-    this.heldCommit = undefined;
     const chunks = this.writer.take();
     if (this.#error !== undefined) return false;
     return this.write(chunks);
@@ -318,7 +282,6 @@ export class FrameSocket {
     if (this.#error !== undefined) return;
     this.#error = error;
     this.#onFrame = undefined;
-    clearTimeout(this.#delayTimer);
     this.writer.take();
     const callbacks = this.#onClosed;
     this.#onClosed = new Set();

@@ -1,5 +1,6 @@
 // @module-tag stepped-clock
-import { afterEach, describe, expect, it } from 'vitest';
+import { Socket } from 'node:net';
+import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { ForwardReply } from '../messages/forward-reply.js';
 import type { PeerLimits } from '../peer-limits.js';
 import { TestCluster, until, type RecordedEvents } from '../../testing/peer-cluster.js';
@@ -51,6 +52,22 @@ describe('forwarded writes', () => {
       else expect(reply?.kind === 'result' && Buffer.from(reply.result).toString()).toBe(`done ${index}`);
       expect(replies.length).toBe(1);
     });
+  });
+
+  it('get their reply in the same socket write as their commit', async () => {
+    const { cluster, events } = await start();
+    const { transport } = cluster.get(2);
+    const replies: ((reply: ForwardReply) => void)[] = [];
+    transport.on('forward', (_from, _operation, reply) => void replies.push(reply));
+    const outcome = forward(cluster, 'x');
+    await until(() => replies.length === 1);
+    using write = vi.spyOn(Socket.prototype, 'write');
+    transport.send(1, { kind: 'commit', attempt: 1, committed: { epoch: 1, counter: 1 } });
+    replies[0]!({ kind: 'result', result: bytes('done') });
+    await Promise.resolve();
+    const writes = write.mock.calls.map(([chunk]) => Buffer.from(chunk).includes('done'));
+    expect(writes).toEqual([true]);
+    await until(() => outcome.replies.length === 1 && events.get(1)!.messages.length === 1);
   });
 
   it('that were sent are unknown after a loss, and a late answer changes nothing', async () => {

@@ -39,6 +39,7 @@ export class Forwarding {
   constructor(frames: FrameSocket, limits: ResolvedPeerLimits) {
     this.#frames = frames;
     this.#limits = limits;
+    frames.beforeFlush = () => this.#encodeAnswers();
   }
 
   /**
@@ -159,16 +160,14 @@ export class Forwarding {
   #answer(answer: ForwardAnswer): void {
     if (this.#ended) return;
     this.#answers.push(answer);
-    if (this.#answers.length > 1) return;
-    // The replies for one applied batch are produced synchronously, so a microtask is enough to
-    // collect them into one frame.
-    queueMicrotask(() => {
-      const answers = this.#answers;
-      this.#answers = [];
-      if (this.#ended || answers.length === 0) return;
-      encodeForwardReplies(this.#frames.writer, answers);
-      this.#frames.flushSoon();
-    });
+    this.#frames.flushSoon();
+  }
+
+  /** The replies for an applied block share one frame, and one socket write with its commit. */
+  #encodeAnswers(): void {
+    if (this.#answers.length === 0) return;
+    encodeForwardReplies(this.#frames.writer, this.#answers);
+    this.#answers = [];
   }
 }
 

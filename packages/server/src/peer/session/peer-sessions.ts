@@ -41,10 +41,6 @@ export class PeerSessions {
     });
   }
 
-  flush(): void {
-    for (const session of this.#sessions.values()) session.flush();
-  }
-
   /** Called once per ping interval. */
   tick(): void {
     for (const session of this.#sessions.values()) {
