@@ -203,6 +203,26 @@ it('a participant does not read the members at each arrival', async ({ admin }) 
   expect(get).toHaveBeenCalledTimes(2);
 });
 
+it('a participant that has left does not read the members at each departure', async ({ admin }) => {
+  const session = await admin.session();
+  const others = await Promise.all(Array.from({ length: 5 }, () => participant(admin, 6)));
+  const all = [...others, new DoubleBarrier(session, '/round', 6)];
+  const entering = [];
+  for (const each of all) {
+    entering.push(each.enter());
+    await settle();
+  }
+  await Promise.all(entering);
+  const reads = vi.spyOn(session, 'listChildren');
+  const leaving = [];
+  for (const each of all.reverse()) {
+    leaving.push(each.leave());
+    await settle();
+  }
+  await Promise.all(leaving);
+  expect(reads).toHaveBeenCalledTimes(2);
+});
+
 it('a participant of 0.13 counts without a confirmation', async ({ admin }) => {
   const first = (await participant(admin, 3)).enter();
   await settle();

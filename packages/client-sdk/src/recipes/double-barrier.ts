@@ -105,7 +105,12 @@ export class DoubleBarrier {
       using _ = { [dispose]: () => watch.close() };
       const readyZxid = await watch.ready(PATIENTLY);
       round.memberZxid ??= readyZxid;
-      const isOver = (): Promise<boolean> => this.#isRoundOver(round, either.signal);
+      let awaited: string | undefined;
+      const isOver = async (event?: WatchEvent): Promise<boolean> => {
+        if (event?.type === 'deleted' && !event.path.startsWith(awaited!)) return false;
+        awaited = await this.#awaited(round, either.signal);
+        return awaited === undefined;
+      };
       const leaving = handOver(this.#session, this.path, () => round.own.leave());
       await untilAborted(leaving, either.signal);
       if (!(await isOver())) await untilEvent(watch, isOver, signal, this.#session.signal);
@@ -124,15 +129,17 @@ export class DoubleBarrier {
   }
 
   /**
+   * The path at or below which an entry must go before the round can be over. Undefined if it is.
+   *
    * A faster participant may already have entered the next round, where it waits for this one. It
    * has deleted this round's `open` znode before, which distinguishes it from a late participant.
    */
-  async #isRoundOver({ open, memberZxid = 0n }: Round, signal: AbortSignal): Promise<boolean> {
+  async #awaited({ open, memberZxid = 0n }: Round, signal: AbortSignal): Promise<string | undefined> {
     const call = { ...PATIENTLY, signal };
     const { first } = await readFront(this.#session, this.#members, call);
-    if (first === undefined) return true;
-    if (first.stat.czxid <= memberZxid) return false;
-    return (await this.#session.exists(open.path, call))?.czxid !== open.czxid;
+    if (first === undefined) return undefined;
+    if (first.stat.czxid <= memberZxid) return `${this.#members}/${first.name}`;
+    return (await this.#session.exists(open.path, call))?.czxid === open.czxid ? this.#members : undefined;
   }
 
   /** Waits for the `open` znode, and resolves with its czxid. */
