@@ -28,6 +28,33 @@ it('a waiting consumer reads again only for a new or returned item', async ({ ad
   expect((await taking).text()).toBe('a');
 });
 
+it('take lists a short page while it joins, which reaches beyond the claimed items', async ({ admin }) => {
+  const session = await admin.session();
+  const queue = new Queue(session, '/queue');
+  await queue.put('a');
+  await Promise.all(Array.from({ length: 150 }, () => queue.put('b')));
+  const reads = vi.spyOn(session, 'multiRead');
+  for (let count = 1; count <= 70; count++) {
+    const taking = queue.take();
+    expect(reads).toHaveBeenCalledTimes(count);
+    await taking;
+  }
+  expect(reads).toHaveBeenCalledTimes(70);
+  expect(await reads.mock.results[0]!.value).toMatchObject({ answers: [{ page: { children: { length: 64 } } }, {}] });
+});
+
+it('a consumer that has waited for another does not use its first listing', async ({ admin }) => {
+  const [one, other] = [await admin.session(), await admin.session()];
+  for (const text of 'ab') await enqueue(admin, '/queue', text);
+  vi.spyOn(one, 'multiRead').mockImplementationOnce((reads) => admin.multiRead(reads).finally(() => sleep(50)));
+  const taking = new Queue(one, '/queue').take();
+  await settle();
+  const writes = vi.spyOn(other, 'transaction');
+  const items = await Promise.all([taking, new Queue(other, '/queue').take()]);
+  // The join, one claim, and the release.
+  expect([items.map((item) => item.text()), writes.mock.calls.length]).toEqual([['a', 'b'], 3]);
+});
+
 it('a consumer that has missed changes reads the queue again', async ({ admin }) => {
   const session = await admin.session();
   const rival = () => enqueue(admin, '/queue', 'a').then(() => overflowHistory(admin));

@@ -1,3 +1,4 @@
+import { LOCK_ENTRY_PREFIX } from '@zkl/wire';
 import type { Calls } from '../client/api/calls.js';
 import type { DataInput } from '../base/api/call-options.js';
 import { decodeText, requireData } from '../engine/codec/data.js';
@@ -5,16 +6,16 @@ import type { ZklErrorCode } from '../base/api/error-code.js';
 import type { ChildrenPage } from '../base/api/results.js';
 import { makeError } from '../base/api/zkl-error.js';
 import type { Session } from '../client/api/session.js';
-import { joinSignals } from '../base/signals/join-signals.js';
+import { dispose, joinSignals } from '../base/signals/join-signals.js';
 import { SignalCarrier } from '../engine/work/work.js';
 import { SessionHolding, type AcquireOptions, type Holding } from './internal/holding.js';
-import { holdForRecipe } from './lock-queue/contender.js';
+import { untilFirst } from './lock-queue/contender.js';
 import { ensureFolder, giveBack, PATIENTLY, sendNow, withFolder, type OwnZnode } from './internal/own-znode.js';
 import { diagnosticsOf } from './internal/internals-of.js';
 import { pause } from './internal/lasting.js';
 import { Removal, type OnLoss } from './internal/removal.js';
 import { ITEM_PREFIX } from './queue/layout.js';
-import { queueOf } from './lock-queue/places.js';
+import { LOOK, queueOf } from './lock-queue/places.js';
 import { limitOf, reasonOf, untilAborted } from './internal/until-aborted.js';
 import { IMPLICIT_CONTAINER } from '../base/implicit-container.js';
 import { INTERNAL_CALL } from '../base/internal-call.js';
@@ -43,6 +44,7 @@ export interface QueueItem extends Holding {
 /** The delay after a refused claim doubles between these limits. */
 const RETRY_MS_MIN = 10;
 const RETRY_MS_MAX = 250;
+const PAGE_SIZE_MAX = 1_000;
 
 /** The unclaimed items of one page, oldest first. */
 interface FreeItems {
@@ -96,6 +98,10 @@ export async function enqueue(calls: Calls, path: string, data: DataInput): Prom
 export class Queue {
   readonly path: string;
   readonly #session: Session;
+  /** The number of calls of `take` in progress. */
+  #takes = 0;
+  /** The number of claims at the last listing. A page must reach beyond their items. */
+  #claims = 0;
 
   constructor(session: Session, path: string) {
     checkArguments('new Queue(session, path)', undefined, arguments[2]);
@@ -114,9 +120,16 @@ export class Queue {
     const { signal } = limit;
     // Consumers queue for a lock, and only its holder watches the items. A new item therefore wakes
     // one consumer.
-    const first = await holdForRecipe(this.#session, `${this.path}/takers`, signal, 'take');
+    const terms = { call: 'take', folder: `${this.path}/takers`, prefix: LOCK_ENTRY_PREFIX, isInternal: true };
+    const joining = untilFirst(this.#session, terms, { signal });
+    // This listing saves a round trip if the lock is free. After a wait it would be out of date.
+    const early = this.#takes++ === 0 ? this.#look(undefined) : undefined;
+    early?.catch(() => undefined);
+    using _ = { [dispose]: () => (this.#takes -= 1) };
+    const contender = await joining;
+    const first = contender.hold();
     using either = joinSignals([signal, this.#session.signal]);
-    const taking = this.#next(either.signal);
+    const taking = this.#next(either.signal, contender.countBefore === 0 ? early : undefined);
     try {
       const item = await untilAborted(taking, either.signal);
       // The next consumer need not wait for this client's watches.
@@ -132,10 +145,10 @@ export class Queue {
     }
   }
 
-  async #next(signal: AbortSignal): Promise<QueueItem> {
+  async #next(signal: AbortSignal, early: Promise<FreeItems> | undefined): Promise<QueueItem> {
     let delayMs = RETRY_MS_MIN;
-    for (;;) {
-      const found = await this.#claimOldest(signal);
+    for (let firstPage = early; ; firstPage = undefined) {
+      const found = await this.#claimOldest(signal, firstPage);
       if (found instanceof ClaimedItem) return found;
       const { refusal, emptyAt } = found;
       if (emptyAt !== undefined) await this.#untilChange(emptyAt, signal);
@@ -157,13 +170,14 @@ export class Queue {
     );
   }
 
-  async #claimOldest(signal: AbortSignal): Promise<ClaimedItem | NoClaim> {
+  async #claimOldest(signal: AbortSignal, firstPage: Promise<FreeItems> | undefined): Promise<ClaimedItem | NoClaim> {
     let firstZxid: bigint | undefined;
     let failure: NoClaim | undefined;
     let startAfter: string | undefined;
     do {
       signal.throwIfAborted();
-      const { free, lacksClaims, zxid, next } = await this.#look(startAfter);
+      const { free, lacksClaims, zxid, next } = await ((startAfter === undefined ? firstPage : undefined) ??
+        this.#look(startAfter));
       // An item of the first page can be released while the later pages are read.
       firstZxid ??= zxid;
       for (const name of free) {
@@ -194,9 +208,10 @@ export class Queue {
    * deletes a container that has had no child.
    */
   async #look(startAfter: string | undefined): Promise<FreeItems> {
+    const pageSize = Math.min(this.#claims + LOOK, PAGE_SIZE_MAX);
     const reads = [
-      { children: `${this.path}/items`, startAfter },
-      { children: `${this.path}/claims`, startAfter },
+      { children: `${this.path}/items`, startAfter, pageSize },
+      { children: `${this.path}/claims`, startAfter, pageSize },
     ] as const;
     const { answers, zxid } = await this.#session.multiRead(reads, PATIENTLY);
     const pages = answers.map((answer): ChildrenPage | undefined => {
@@ -204,6 +219,7 @@ export class Queue {
       if (answer.error.code !== 'NO_NODE') throw answer.error;
       return undefined;
     });
+    this.#claims = pages[1]?.stat.numChildren ?? 0;
     // The two listings can be compared only as far as both are complete.
     const [next] = pages.flatMap((page) => (page?.more === true ? page.children.at(-1)!.name : [])).sort();
     const [items = [], claims] = pages.map((page) => page?.children.map(({ name }) => name));

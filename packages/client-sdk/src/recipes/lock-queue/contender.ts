@@ -77,7 +77,7 @@ export class Contender implements OwnZnode {
   /** The zxid that created the entry. It increases from holder to holder: the fencing token. */
   readonly czxid: bigint;
   /** The length of the queue before this entry was added. */
-  readonly #countBefore: number;
+  readonly countBefore: number;
   readonly #turn: Turn | undefined;
   /** The zxid of a state in which this entry existed. */
   #seenAt: bigint;
@@ -94,7 +94,7 @@ export class Contender implements OwnZnode {
     this.path = own.path;
     this.czxid = own.czxid;
     this.#seenAt = own.czxid;
-    this.#countBefore = own.countBefore;
+    this.countBefore = own.countBefore;
     this.#isFirst = own.countBefore === 0;
     if (this.#isFirst) return;
     this.#turn = own.turn;
@@ -160,9 +160,9 @@ export class Contender implements OwnZnode {
     if (this.#turn !== undefined) await this.#untilTurn(this.#turn, signal);
     // A lost connection brings all its waiters here at once. If each of them listed a long queue,
     // the session's other calls would wait for seconds behind those reads.
-    let triesGuess = this.#turn !== undefined && this.#countBefore >= LOOK;
+    let triesGuess = this.#turn !== undefined && this.countBefore >= LOOK;
     while (!this.#isFirst) {
-      const guess = this.#hasWaited ? undefined : this.#ahead!.guess(this.#countBefore);
+      const guess = this.#hasWaited ? undefined : this.#ahead!.guess(this.countBefore);
       this.#hasWaited = true;
       const ahead = guess ?? (await untilAborted(this.#look(triesGuess), signal));
       triesGuess = false;
@@ -245,7 +245,7 @@ export class Contender implements OwnZnode {
   }
 
   async #look(triesGuess = false): Promise<Ahead | undefined> {
-    const confirmed = triesGuess ? await this.#ahead!.confirmGuess(this.#countBefore) : undefined;
+    const confirmed = triesGuess ? await this.#ahead!.confirmGuess(this.countBefore) : undefined;
     const ahead = confirmed ?? (await this.#ahead!.look());
     this.#session.signal.throwIfAborted();
     if (ahead === undefined) return undefined;
@@ -323,16 +323,6 @@ async function joinIfFree(
     const contender = await Contender.join(session, terms, signal, false, racesLost < racesMax ? front : undefined);
     if (contender !== undefined) return contender;
   }
-}
-
-/** Acquires a lock by which a recipe orders its own waiters. */
-export async function holdForRecipe(
-  session: Session,
-  folder: string,
-  signal: AbortSignal,
-  call = 'acquire',
-): Promise<SessionHolding> {
-  return (await untilFirst(session, { call, folder, prefix: LOCK_ENTRY_PREFIX, isInternal: true }, { signal })).hold();
 }
 
 /** Acquires without waiting. Mutual exclusion rests on the check after the join alone. */
