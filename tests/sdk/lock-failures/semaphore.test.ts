@@ -37,6 +37,73 @@ function aroundCommits(session: Session, around: <T>(commit: () => Promise<T>) =
   };
 }
 
+/** Acts after the first transaction of a session, which creates an entry and counts for it. */
+function afterJoin(session: Session, act: () => Promise<unknown>): void {
+  let commits = 0;
+  aroundCommits(session, (commit) => (++commits === 1 ? commit().finally(act) : commit()));
+}
+
+describe('free permits', () => {
+  test('take two round trips together, and have tokens in the order of the calls', async ({ join, path }) => {
+    const session = await join().client.session();
+    const reads = vi.spyOn(session, 'multiRead');
+    let [inFlight, roundTrips] = [0, 0];
+    aroundCommits(session, (commit) => {
+      if (inFlight++ === 0) roundTrips += 1;
+      return commit().finally(() => (inFlight -= 1));
+    });
+    const tokens = (await holdAll(session, path, 10)).map(({ token }) => Number(token));
+    expect([roundTrips, reads.mock.calls.length]).toEqual([2, 0]);
+    expect(tokens).toEqual([...new Set(tokens)].sort((a, b) => a - b));
+  });
+
+  test('need no read beside another entry', async ({ join, otherSession, path }) => {
+    await addDead(otherSession, path, 1);
+    const session = await join().client.session();
+    const reads = vi.spyOn(session, 'multiRead');
+    await Promise.all(times(3, () => acquire(session, path, 4)));
+    expect(reads).not.toHaveBeenCalled();
+  });
+
+  type Rival = (other: Session, path: string) => Promise<unknown>;
+  const recreate: Rival = (other, path) => other.deleteRecursive(`${path}/queue`).then(() => addDead(other, path, 1));
+  const rivals: readonly [name: string, act: Rival][] = [
+    ['takes a permit', (other, path) => acquire(other, path, 3)],
+    ['joins', (other, path) => addDead(other, path, 1)],
+    ['makes a queue with the same names and cversion', recreate],
+  ];
+  for (const [name, act] of rivals) {
+    test(`are counted again if another session ${name}`, async ({ join, otherSession, path }) => {
+      const session = await join().client.session();
+      afterJoin(session, () => act(otherSession, path));
+      expect(await Promise.all(times(3, () => stateOfAcquire(session, path, 3)))).toEqual(['ok', 'ok', 'blocked']);
+    });
+  }
+
+  test('are taken one by one beside an older entry', async ({ join, otherSession, path }) => {
+    await addDead(otherSession, path, 1);
+    const session = await join().client.session();
+    // A client of 0.13 creates its permit without a change of the queue.
+    const options = { mode: 'ephemeralSequential', parents: true } as const;
+    afterJoin(session, () => otherSession.create(`${path}/permits/permit-`, null, options));
+    expect(await Promise.all(times(3, () => stateOfAcquire(session, path, 4)))).toEqual(['ok', 'ok', 'blocked']);
+  });
+
+  test('are not taken twice after a refused exchange', async ({ join, path }) => {
+    const session = await join().client.session();
+    let commits = 0;
+    aroundCommits(session, (commit) => (++commits === 3 ? Promise.reject(DENIED) : commit()));
+    const [owner, ran, finish] = [through(session), [] as string[], withResolvers<void>()];
+    const work = (data: string) => () => (ran.push(data), finish.promise);
+    const calls = Promise.allSettled([...'aabb'].map((data) => withPermit(owner, path, 2, work(data), { data })));
+    await settle();
+    const holders = [...ran];
+    finish.resolve();
+    await calls;
+    expect(holders).toEqual(['a', 'b']);
+  });
+});
+
 describe('the limit', () => {
   for (const [permits, dead] of [
     [1, 0],
@@ -82,14 +149,8 @@ describe('the limit', () => {
   test('holds if the entry is deleted between its count and its exchange', async (scene) => {
     const { join, other, otherSession, path } = scene;
     const session = await join().client.session();
-    const read = session.multiRead.bind(session);
-    vi.spyOn(session, 'multiRead').mockImplementationOnce(async (...args) => {
-      const result = await read(...args);
-      // The newer entry gets the same name.
-      await other.deleteRecursive(`${path}/queue`);
-      await addDead(otherSession, path, 1);
-      return result;
-    });
+    // The newer entry gets the same name.
+    afterJoin(session, () => other.deleteRecursive(`${path}/queue`).then(() => addDead(otherSession, path, 1)));
     const waiting = acquire(session, path, 1).then(nothing);
     expect(await stateOf(waiting)).toBe('blocked');
     await other.delete(`${path}/queue/lock-0000000000`);
@@ -180,7 +241,7 @@ describe('the calls of a session', () => {
     const states = await Promise.all(times(2, () => stateOfAcquire(session, path, 2, { signal: stop.signal })));
     await settle();
     expect(states).toEqual(['NO_AUTH', 'NO_AUTH']);
-    expect(await other.exists(`${path}/permits`)).toMatchObject({ cversion: 2, numChildren: 0 });
+    expect(await other.exists(`${path}/permits`)).toMatchObject({ cversion: 4, numChildren: 0 });
     expect(await countOf(other, `${path}/queue`)).toBe(0);
   });
 
@@ -196,7 +257,8 @@ describe('the calls of a session', () => {
     expect(await other.exists(`${path}/queue`)).toMatchObject({ cversion: 4, numChildren: 0 });
   });
 
-  test('all fail after one refused read', async ({ join, other, path }) => {
+  test('all fail after one refused read', async ({ join, other, otherSession, path }) => {
+    await holdAll(otherSession, path, 2);
     const session = await join().client.session();
     denyMultiRead(session);
     expect(await Promise.all(times(3, () => stateOfAcquire(session, path, 2)))).toEqual(times(3, () => 'NO_AUTH'));
@@ -308,7 +370,7 @@ describe('a try', () => {
     await withPermit(owner, path, 2, nothing);
     expect(await tried.promise).toBe('ran');
     // A local read of another server could miss the releases.
-    expect(mock.calls.map(([, options]) => options?.consistency)).toEqual(['local', undefined, undefined]);
+    expect(mock.calls.map(([, options]) => options?.consistency)).toEqual(['local', undefined]);
   });
 
   test('fails in an outage, although the last count found none', async ({ join, otherSession, path }) => {

@@ -1,4 +1,5 @@
 import type { Session } from '../../client/api/session.js';
+import type { Stat } from '../../base/api/results.js';
 import type { Transaction, TransactionResult } from '../../base/api/transaction.js';
 import { isZklError } from '../../base/api/zkl-error.js';
 import { IMPLICIT_CONTAINER } from '../../base/implicit-container.js';
@@ -26,6 +27,8 @@ export interface PlaceTerms {
   readonly prefix: string;
   /** The data of the entry. Default: none. */
   readonly data?: Uint8Array | string | undefined;
+  /** The znodes whose stats the transaction reads after it has created the entry. */
+  readonly reads?: readonly string[];
 }
 
 /** A queue entry that this client created. */
@@ -34,6 +37,8 @@ export interface OwnPlace extends Place, OwnZnode {
   readonly countBefore: number;
   /** Set if the server was asked to report when this entry is the first. */
   readonly turn: Turn | undefined;
+  /** The results of the terms' `reads`. */
+  readonly stats: readonly (Stat | undefined)[] | undefined;
 }
 
 /** A per-session cache of znodes that were seen to exist. They may have been deleted since. */
@@ -52,7 +57,7 @@ const KNOWN_MAX = 256;
  */
 const RECENT_MS = 1_000;
 const CONTAINER = { mode: 'container' } as const;
-export const SEQUENTIAL = { mode: 'ephemeralSequential' } as const;
+const SEQUENTIAL = { mode: 'ephemeralSequential' } as const;
 
 /**
  * Appends an entry to a queue with one transaction, which also creates missing ancestors. Existing
@@ -127,34 +132,40 @@ function joining(
   missing: readonly string[] | undefined,
   seen: Front | undefined,
 ): Transaction {
-  const { folder, prefix, data = null } = terms;
-  const path = `${folder}/${prefix}`;
+  const { folder } = terms;
   const steps = session.transaction();
   if (missing !== undefined) {
     steps.when(folder, { exists: false });
     for (const above of missing) steps.create(above, null, { ...IMPLICIT_CONTAINER, ifAbsent: true });
     const mode = terms.setsFolderData === true ? CONTAINER : IMPLICIT_CONTAINER;
-    steps.create(folder, terms.folderData ?? null, mode).create(path, data, SEQUENTIAL);
+    addEntry(steps.create(folder, terms.folderData ?? null, mode), terms);
     if (seen !== undefined) return steps.otherwise();
     steps.otherwise();
   } else if (seen?.parent !== undefined) {
     steps.when(folder, { czxid: seen.parent.czxid }).when(folder, { cversion: seen.parent.cversion });
   }
-  steps.exists(folder).create(path, data, SEQUENTIAL);
+  addEntry(steps.exists(folder), terms);
   return seen === undefined ? steps : steps.otherwise();
 }
 
-/** @param at - The index of the entry's creation among the results. */
+/** Adds the steps that create an entry to a transaction. */
+export function addEntry(steps: Transaction, { folder, prefix, data, reads }: PlaceTerms): void {
+  steps.create(`${folder}/${prefix}`, data ?? null, SEQUENTIAL);
+  reads?.forEach((path) => steps.exists(path));
+}
+
+/** @param at - The index of the entry's creation among the results. Default: the last creation. */
 export function placeIn(
   { results, zxid }: TransactionResult,
-  { folder, prefix }: PlaceTerms,
-  turn: Turn | undefined,
-  at = -1,
+  { folder, prefix, reads }: PlaceTerms,
+  turn?: Turn,
+  at = -1 - (reads?.length ?? 0),
 ): OwnPlace {
   const [found, created] = [results[0], results.at(at)];
   const place = created?.kind === 'created' ? parseEntryName(created.path.slice(folder.length + 1)) : undefined;
   if (created?.kind !== 'created' || place === undefined)
     throw new Error(`The server did not return the new queue entry under ${folder}`);
   const countBefore = found?.kind === 'existed' ? (found.stat?.numChildren ?? Infinity) : 0;
-  return { name: place.name, prefix, number: place.number, path: created.path, czxid: zxid, countBefore, turn };
+  const stats = reads && results.slice(-reads.length).map((read) => (read.kind === 'existed' ? read.stat : undefined));
+  return { name: place.name, prefix, number: place.number, path: created.path, czxid: zxid, countBefore, turn, stats };
 }

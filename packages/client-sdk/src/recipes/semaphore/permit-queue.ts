@@ -10,6 +10,15 @@
  * each of the others as an entry or as a permit, because it read a state that contained its own
  * entry, and read the queue no later than the permits. Watches only decide when to count again.
  *
+ * The transaction that creates an entry makes its first count, from the two parents' numbers of
+ * children. Other children only make that sum too high, and a listing then decides.
+ *
+ * If the entry was the only child of the queue, its session may also take the other free permits of
+ * that count, once, as extras. Each is conditional on the entry's czxid, which also identifies the
+ * queue, and on the queue's cversion. Nobody else has then had an entry since the count, so nobody
+ * has taken a permit, counted ours as one, or been passed. An extra thus equals a newest entry that
+ * is due and exchanged at once. It is a transaction of its own, to have its own fencing token.
+ *
  * Clients of 0.13 may share the path. They wait until their entry is the first, count the permits,
  * and create theirs before they delete the entry, so the same argument covers them. An exchange
  * must not `set` its entry, because they take that as the mark that it was the first.
@@ -27,7 +36,7 @@ import { PATIENTLY } from '../internal/own-znode.js';
 import { untilAborted } from '../internal/until-aborted.js';
 import { AFTER_DIGITS, contenderOf } from '../lock-queue/places.js';
 import { countContenders } from '../lock-queue/queue-front.js';
-import { placeIn, SEQUENTIAL, takePlace, type OwnPlace, type PlaceTerms } from '../lock-queue/take-place.js';
+import { addEntry, placeIn, takePlace, type OwnPlace, type PlaceTerms } from '../lock-queue/take-place.js';
 
 /** Leads from the path of a semaphore to the parent znode of its permits. */
 export const PERMITS_SUFFIX = '/permits';
@@ -58,11 +67,12 @@ interface Listing extends Omit<Count, 'isDue'> {
   readonly held: number | undefined;
 }
 
-/** The result of an exchange. */
-export interface Exchanged {
+type Taking = 'extra' | 'exchange' | 'exchangeAndJoin';
+
+interface Taken {
   readonly permit: OwnPlace;
   /** The session's new entry, at the end of the queue. */
-  readonly next: OwnPlace | undefined;
+  readonly next?: OwnPlace;
 }
 
 /** The reads, watches and writes of one session on one semaphore. */
@@ -73,14 +83,22 @@ export class PermitQueue {
   readonly #permits: number;
 
   constructor(session: Session, { call, path, permits }: SemaphoreTerms) {
-    this.permitTerms = { call, folder: path + PERMITS_SUFFIX, prefix: PERMIT_PREFIX };
-    this.#entryTerms = { call, folder: `${path}/queue`, prefix: LOCK_ENTRY_PREFIX, data: SEMAPHORE_ENTRY_DATA };
+    const reads = [`${path}/queue`, path + PERMITS_SUFFIX] as const;
+    this.permitTerms = { call, folder: reads[1], prefix: PERMIT_PREFIX };
+    this.#entryTerms = { call, folder: reads[0], prefix: LOCK_ENTRY_PREFIX, data: SEMAPHORE_ENTRY_DATA, reads };
     this.#session = session;
     this.#permits = permits;
   }
 
   join(): Promise<OwnPlace | undefined> {
     return takePlace(this.#session, this.#entryTerms, false);
+  }
+
+  /** How many permits an entry may take by its first count, extras included. */
+  allowance({ stats = [] }: OwnPlace): number {
+    const [entries = Infinity, held = 0] = stats.map((stat) => stat?.numChildren);
+    if (entries + held > this.#permits) return 0;
+    return entries === 1 ? this.#permits - held : 1;
   }
 
   /**
@@ -122,25 +140,23 @@ export class PermitQueue {
   }
 
   /**
-   * Exchanges an entry that is due for a permit. Undefined if the entry was deleted.
-   *
-   * @param joinsAgain - Also creates the session's next entry, unless a quota has no space for it.
+   * Takes a permit for an entry that is due. Undefined if the entry is gone, or if the queue has
+   * changed before an extra. A quota that has no space for the next entry does not make it fail.
    */
-  async exchange(own: OwnPlace, data: string | undefined, joinsAgain: boolean): Promise<Exchanged | undefined> {
-    const [permit, entry] = [this.permitTerms, this.#entryTerms];
+  async take(own: OwnPlace, data: string | undefined, kind: Taking): Promise<Taken | undefined> {
+    const [permit, entry] = [{ ...this.permitTerms, data }, this.#entryTerms];
     try {
-      const steps = this.#session.transaction().when(own.path, { czxid: own.czxid }).delete(own.path);
-      steps.create(permit.folder, null, { ...IMPLICIT_CONTAINER, ifAbsent: true });
-      steps.create(`${permit.folder}/${permit.prefix}`, data ?? null, SEQUENTIAL);
-      if (joinsAgain) steps.create(`${entry.folder}/${entry.prefix}`, entry.data, SEQUENTIAL);
+      const steps = this.#session.transaction().when(own.path, { czxid: own.czxid });
+      if (kind === 'extra') steps.when(entry.folder, { cversion: own.stats![0]!.cversion });
+      else steps.delete(own.path);
+      addEntry(steps.create(permit.folder, null, { ...IMPLICIT_CONTAINER, ifAbsent: true }), permit);
+      if (kind === 'exchangeAndJoin') addEntry(steps, entry);
       const result = await steps.otherwise().commit(PATIENTLY);
       if (result.branch === 'else') return undefined;
-      return {
-        permit: placeIn(result, permit, undefined, joinsAgain ? -2 : -1),
-        next: joinsAgain ? placeIn(result, entry, undefined) : undefined,
-      };
+      if (kind !== 'exchangeAndJoin') return { permit: placeIn(result, permit) };
+      return { permit: placeIn(result, permit, undefined, -2 - entry.reads!.length), next: placeIn(result, entry) };
     } catch (error) {
-      if (joinsAgain && isZklError(error, 'QUOTA_EXCEEDED')) return this.exchange(own, data, false);
+      if (kind === 'exchangeAndJoin' && isZklError(error, 'QUOTA_EXCEEDED')) return this.take(own, data, 'exchange');
       // The permit may exist although we never learned its name. Only a close can delete it.
       if (isZklError(error) && error.outcome === 'unknown') await this.#session.close();
       throw errorOfCall(permit.call!, error);

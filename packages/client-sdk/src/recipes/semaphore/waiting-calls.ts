@@ -11,7 +11,7 @@ import { Contender } from '../lock-queue/contender.js';
 import { observedWait } from '../lock-queue/observed-locks.js';
 import { trackWait, type HolderKind } from '../lock-queue/self-wait.js';
 import type { OwnPlace } from '../lock-queue/take-place.js';
-import { PermitQueue, type Exchanged, type SemaphoreTerms } from './permit-queue.js';
+import { PermitQueue, type SemaphoreTerms } from './permit-queue.js';
 
 /** Describes one call's permit. */
 export interface PermitTerms extends SemaphoreTerms {
@@ -28,6 +28,9 @@ interface Call {
   readonly resolve: (permit: OwnPlace | undefined) => void;
   readonly reject: (error: unknown) => void;
 }
+
+/** How many permits a session requests at once at most. */
+const BATCH_MAX = 100;
 
 const callsBySession = new WeakMap<object, Map<string, WaitingCalls>>();
 
@@ -133,6 +136,7 @@ class WaitingCalls {
     const woken = withResolvers<void>();
     this.#wake = woken.resolve;
     const own = this.#entry;
+    if (own !== undefined && queue.allowance(own) > 0) return await this.#exchange(own);
     // A try may only be refused by a linearizable count that began after it, and after the releases
     // that the program made before it.
     const tries = [...this.#tries];
@@ -150,21 +154,34 @@ class WaitingCalls {
   }
 
   async #exchange(own: OwnPlace): Promise<void> {
+    const { queue } = this;
     const [first] = this.#calls;
     const { data } = first!;
-    let exchanged: Exchanged | undefined;
-    this.#entry = undefined;
-    try {
-      exchanged = await this.queue.exchange(own, data, this.#calls.size > 1);
-    } catch (error) {
-      // The data may be the cause, so calls with other data get their own attempt.
-      this.#entry = own;
-      for (const call of this.#calls) if (call.data === data) this.#remove(call).reject(error);
-      return;
+    const countMax = Math.min(queue.allowance(own), BATCH_MAX);
+    let count = 0;
+    for (const call of this.#calls) {
+      if (call.data !== data || count === countMax) break;
+      count += 1;
     }
-    if (exchanged === undefined) return;
-    const { permit, next } = exchanged;
-    this.#entry = next;
+    this.#entry = undefined;
+    // A call whose extra fails stays in line, and gets the error from an exchange.
+    const extras = Array.from({ length: count - 1 }, () => queue.take(own, data, 'extra').catch(() => undefined));
+    const granted = Promise.all(extras.map(async (extra) => this.#grant((await extra)?.permit, data)));
+    try {
+      const kind = this.#calls.size > extras.length + 1 ? 'exchangeAndJoin' : 'exchange';
+      const taken = await queue.take(own, data, kind).finally(() => granted);
+      this.#entry = taken?.next;
+      this.#grant(taken?.permit, data);
+    } catch (error) {
+      // The first count of the entry does not include its extras, so it must not be used again.
+      this.#entry = { ...own, stats: undefined };
+      // The data may be the cause, so calls with other data get their own attempt.
+      for (const call of this.#calls) if (call.data === data) this.#remove(call).reject(error);
+    }
+  }
+
+  #grant(permit: OwnPlace | undefined, data: string | undefined): void {
+    if (permit === undefined) return;
     const [oldest] = this.#calls;
     if (oldest === undefined) return sendNow(this.#session, giveBack(this.#session, permit));
     if (oldest.data !== data) {
