@@ -127,6 +127,7 @@ export const WORLD_DESCRIPTIONS: BugDescriptions = {
   'lease-withdrawn-unconditionally':
     'An `Acquire` whose wait has ended deletes its queue entry, although a duplicate of the request may just have been granted it.',
   'one-permit-too-many': 'A semaphore grants a permit although as many as its limit are taken.',
+  'extra-permit-unconditional': 'A session takes several permits although another has joined since its count.',
   'token-does-not-grow': 'The session id is used as the fencing token.',
   'partition-released-early': 'A revoked partition is handed over while its handler is still running.',
   'promises-not-compared': 'Peers do not report the promises that a server has forgotten.',

@@ -253,6 +253,11 @@ export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
     locks: false,
     permits: { permits: 2, sessions: 1, callers: 2, impatientRate: 0.3, waitMsMax: 100, holdMsMax: 200, removeRate: 0 },
   }),
+  bug('extra-permit-unconditional', 10, ['permits-are-limited'], {
+    ...HOLDING,
+    locks: false,
+    permits: { permits: 3, sessions: 1, callers: 6, impatientRate: 0, waitMsMax: 100, holdMsMax: 200, removeRate: 0 },
+  }),
   bug('token-does-not-grow', 10, ['one-holder'], HOLDING),
   bug('partition-released-early', 5, ['one-holder'], {
     ...HOLDING,

@@ -11,9 +11,25 @@ export async function permitsActor(client: WorldClient, settings: PermitSettings
   while (!client.stopping.signal.aborted) {
     const session = await openSession(client, client.context.settings.sessionTimeoutMs);
     if (session === undefined) continue;
+    observeExtras(client, session);
     await Promise.all(Array.from({ length: settings.callers }, () => callRepeatedly(client, session, settings)));
     await session.close();
   }
+}
+
+/** Only the transaction of an extra permit has a condition on the queue. */
+function observeExtras({ context }: WorldClient, session: Session): void {
+  const start = session.transaction.bind(session);
+  session.transaction = () => {
+    const steps = start();
+    const when = steps.when.bind(steps);
+    steps.when = (path, condition) => {
+      if (!('cversion' in condition)) return when(path, condition);
+      context.count('extra permit requested');
+      return context.settings.plantedBugs.has('extra-permit-unconditional') ? steps : when(path, condition);
+    };
+    return steps;
+  };
 }
 
 async function callRepeatedly(client: WorldClient, session: Session, settings: PermitSettings): Promise<void> {
