@@ -102,13 +102,13 @@ it('a view of a service omits invalid instances, and reports each once', async (
   expect([onChange.mock.calls, logged('invalid_data')]).toEqual([[[[{ id: 'a', value: 2 }]]], 2]);
 });
 
-it('a view of a group or a service decodes each value once', async ({ admin }) => {
-  const [session, group, validate] = [await admin.session(), new Group(admin, '/services/api'), vi.fn(() => true)];
-  const services = await new ServiceDirectory(admin, '/services', z.number().refine(validate)).follow('api');
-  const members = new Set<unknown>();
-  (await group.follow()).onChange((all) => all.forEach((member) => members.add(member)));
-  for (const name of 'dcba') await group.join(session, name, '1').then(settle);
-  await admin.set('/services/api/a', '2').then(settle);
-  expect([members.size, validate.mock.calls.length]).toEqual([5, 5]);
-  expect(services.instances().map(({ id, value }) => id + value)).toEqual(['a2', 'b1', 'c1', 'd1']);
+it('a listener that changes an instance or a member does not find its change in the next list', async ({ admin }) => {
+  const [session, group] = [await admin.session(), new Group(admin, '/services/api')];
+  const services = await new ServiceDirectory(admin, '/services', z.object({ url: z.string() })).follow('api');
+  const members = await group.follow();
+  services.onChange((all) => all.forEach(({ value }) => (value.url += '/v1')));
+  members.onChange((all) => all.forEach((member) => Object.assign(member, { data: 'changed' })));
+  for (const name of 'ab') await group.join(session, name, `{"url":"${name}"}`).then(settle);
+  expect(services.instances().map(({ value }) => value.url)).toEqual(['a/v1', 'b/v1']);
+  expect(members.members().map(({ data }) => data)).toEqual(['{"url":"a"}', '{"url":"b"}']);
 });

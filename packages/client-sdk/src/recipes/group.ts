@@ -1,6 +1,6 @@
 import type { Calls } from '../client/api/calls.js';
 import type { Session } from '../client/api/session.js';
-import type { Mirror, MirrorNode } from '../base/api/mirror.js';
+import type { Mirror } from '../base/api/mirror.js';
 import { mirrorPatiently } from './internal/lasting.js';
 import { recipeWrite } from './internal/hand-over.js';
 import { withFolder } from './internal/own-znode.js';
@@ -94,14 +94,8 @@ export class Group {
 }
 
 function viewOf(mirror: Mirror, path: string): GroupView {
-  // A mirror replaces the object of a znode that changes, so each value is decoded once.
-  const known = new WeakMap<MirrorNode, Member>();
   const members = (): readonly Member[] =>
-    mirror.children(path).map((name) => {
-      const node = mirror.get(`${path}/${name}`)!;
-      if (!known.has(node)) known.set(node, { name, data: node.text() });
-      return known.get(node)!;
-    });
+    mirror.children(path).map((name) => ({ name, data: mirror.get(`${path}/${name}`)?.text() ?? '' }));
   return {
     members,
     get isCurrent() {

@@ -90,17 +90,18 @@ export class ServiceDirectory<T> {
     let instances: readonly Instance<T>[] = [];
     let next = 0;
     const listeners = new Listeners<[readonly Instance<T>[]]>(diagnosticsOf(calls), 'onChange', path);
-    // A mirror replaces the object of a znode that changes, so each value is decoded, and reported
-    // if it is invalid, once.
-    const known = new WeakMap<MirrorNode, Instance<T> | undefined>();
-    const learn = async (node: MirrorNode): Promise<void> => {
-      const decoded = await this.#decode(node.path, node.data);
-      known.set(node, decoded && { id: node.path.slice(path.length + 1), ...decoded });
-    };
+    // A mirror replaces the object of a znode that changes, so invalid data are reported once.
+    const invalid = new WeakSet<MirrorNode>();
     const read = async (): Promise<void> => {
-      const nodes = mirror.children(path).map((id) => mirror.get(`${path}/${id}`)!);
-      await Promise.all(nodes.filter((node) => !known.has(node)).map(learn));
-      instances = nodes.map((node) => known.get(node)).filter((instance) => instance !== undefined);
+      const all = await Promise.all(
+        mirror.children(path).map(async (id) => {
+          const node = mirror.get(`${path}/${id}`)!;
+          const decoded = invalid.has(node) ? undefined : await this.#decode(node.path, node.data);
+          if (decoded === undefined) invalid.add(node);
+          return decoded === undefined ? [] : [{ id, ...decoded }];
+        }),
+      );
+      instances = all.flat();
     };
     let reading = read();
     mirror.onChange(() => {
