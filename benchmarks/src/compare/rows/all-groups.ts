@@ -3,7 +3,7 @@ import { failover } from './failover.js';
 import { deploy, expiry } from './fleet.js';
 import { flood } from './flood.js';
 import { idle } from './idle.js';
-import { clusterSizes, cold, loadRows, single, tls } from './load-rows.js';
+import { clusterSizes, cold, grpcReads, loadRows, oneWrite, single, tls } from './load-rows.js';
 import type { RowGroup } from './row-group.js';
 import { memory, restart } from './storage.js';
 
@@ -26,6 +26,8 @@ const everyRound: GroupsByName = {
 const onRequest: GroupsByName = {
   cold: [cold],
   single: [single],
+  'one-write': [oneWrite],
+  'grpc-reads': [grpcReads],
   snapshot: [snapshot],
   transfer: [transfer],
   servers: [clusterSizes],
@@ -48,6 +50,6 @@ export function groupsOfRound(chosen: readonly string[] | undefined, round: numb
   const selected = Object.entries({ ...slow, ...everyRound, ...onRequest }).flatMap(([name, groups]) =>
     names.has(name) ? groups : groups.filter(isNeeded),
   );
-  // `cold` is also part of `writes`.
+  // A row such as `cold` has two names.
   return [...new Set(selected)];
 }

@@ -45,12 +45,17 @@ export const single = newServersRow('writes-1-alone', pipelined('set', 1));
 /** The first row of `writes`, which a change to the start of a server affects most. */
 export const cold = newServersRow('writes-cold', (_, bench) => ({ ...lightLoad(bench), 'warmup-ms': 0 }));
 
+/** The rows of `writes` and `foreign` that can also be chosen alone. */
+export const oneWrite = warmRow('writes-1', pipelined('set', 1));
+export const grpcReads = unaryGrpc('get', 256);
+
 /** Rows by their name in `--rows`. */
 export const loadRows: Readonly<Record<string, readonly RowGroup[]>> = {
   writes: [
     cold,
+    ...[64, 256, 1_024].map((inFlight) => warmRow(`writes-${inFlight}`, pipelined('set', inFlight))),
     // Single writes come last, because they are too few to warm up a JIT compiler.
-    ...[64, 256, 1_024, 1].map((inFlight) => warmRow(`writes-${inFlight}`, pipelined('set', inFlight))),
+    oneWrite,
     floor,
     warmRow('writes-light', (_, bench) => lightLoad(bench)),
     warmRow('writes-1-busy', pipelined('set', 1), { busyLoops: 2 }),
@@ -66,7 +71,7 @@ export const loadRows: Readonly<Record<string, readonly RowGroup[]>> = {
   tail: [
     warmRow('tail', (product, bench) => ({ op: 'set', rate: tailRate(bench), connections: CONNECTIONS[product] })),
   ],
-  foreign: [unaryGrpc('set', 64), unaryGrpc('set', 256), unaryGrpc('get', 256)],
+  foreign: [unaryGrpc('set', 64), unaryGrpc('set', 256), grpcReads],
 };
 
 /** The load of `writes-256`, with mutual TLS for clients and peers and a policy of 1,000 grants. */

@@ -36,6 +36,8 @@ export function zklServers(program: string, extra: readonly string[] = []): Serv
       return {
         command: process.execPath,
         args: [...SERVER_NODE_FLAGS, program, ...flags, ...first, '--log-level', 'warn', ...extra],
+        // The installed program enables this cache in its launcher, which the bundle lacks.
+        environment: { NODE_COMPILE_CACHE: join(dirname(program), 'compile-cache') },
       };
     },
     async role(place) {
