@@ -4,7 +4,6 @@ import {
   CountResponseSchema,
   ExistsResponseSchema,
   GetQuotaResponseSchema,
-  GetResponseSchema,
   ListChildrenResponseSchema,
   QuotaSchema,
   ReadResultSchema,
@@ -29,10 +28,7 @@ import { statToProto } from '../../coordination/watch/stat-codec.js';
 
 export function getMessage(reply: SingleReply, header?: ResponseHeader): GetResponse | Failure {
   if (reply.kind !== 'node') return failureOf(reply);
-  const message = create(GetResponseSchema, { stat: statToProto(reply.stat) });
-  if (header !== undefined) message.header = header;
-  if (reply.data !== null) message.data = reply.data;
-  return message;
+  return { $typeName: 'zkl.v1.GetResponse', header, data: reply.data ?? undefined, stat: statToProto(reply.stat) };
 }
 
 export function existsMessage(reply: SingleReply, header?: ResponseHeader): ExistsResponse | Failure {

@@ -1,9 +1,7 @@
-import { create } from '@bufbuild/protobuf';
 import { Code, ConnectError, type HandlerContext } from '@connectrpc/connect';
 import type { ServerId, Zxid } from '@zkl/consensus';
 import {
   Consistency,
-  ResponseHeaderSchema,
   type KeepAliveRequest,
   type ReadOptions,
   type ResponseHeader,
@@ -317,14 +315,15 @@ export class UnaryRequests {
   header(zxid: Zxid): ResponseHeader {
     const { view, serverId } = this.#dependencies;
     const { id } = view.history();
-    return create(ResponseHeaderSchema, {
+    return {
+      $typeName: 'zkl.v1.ResponseHeader',
       zxid: zxidToBigint(zxid),
       serverId,
       leaderId: view.leaderId,
       epoch: view.epoch,
       membersZxid: view.membersZxid,
-      ...(id && { history: id }),
-    });
+      history: id ?? new Uint8Array(),
+    };
   }
 
   /**

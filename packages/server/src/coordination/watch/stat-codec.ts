@@ -1,11 +1,14 @@
-import { create } from '@bufbuild/protobuf';
-import { StatSchema, type Stat as ProtoStat } from '@zkl/protocol';
+import type { Stat as ProtoStat } from '@zkl/protocol';
 import type { Stat } from '@zkl/state-machine';
 import { zxidToBigint } from '../../base/zxid-codec.js';
 
-/** Converts a znode's stat to its protobuf message. */
+/**
+ * Converts a znode's stat to its protobuf message. The messages of a frequent response are object
+ * literals, because `create` sets every field twice, through code that all message types share.
+ */
 export function statToProto(stat: Stat): ProtoStat {
-  return create(StatSchema, {
+  return {
+    $typeName: 'zkl.v1.Stat',
     czxid: zxidToBigint(stat.czxid),
     mzxid: zxidToBigint(stat.mzxid),
     ctime: BigInt(stat.ctimeMs),
@@ -17,5 +20,5 @@ export function statToProto(stat: Stat): ProtoStat {
     dataLength: stat.dataLength,
     numChildren: stat.numChildren,
     pzxid: zxidToBigint(stat.pzxid),
-  });
+  };
 }
