@@ -15,10 +15,12 @@ const INSTANCES = ['a', 'b', 'c'];
 
 /**
  * Serves `/INSTANCE/NAME`. It completes no call until `limit` have overlapped, and then takes long
- * enough for a call beyond the limit to show.
+ * enough for a call beyond the limit to show. It continues a call that its caller has aborted. The
+ * calls of the instance `stall.instance` last until that is reset.
  */
 async function startApi(cleanup: Cleanup, limit: number) {
   const seen = { peak: 0, instances: new Set<string>(), names: new Set<string>() };
+  const stall = { instance: '', calls: 0 };
   let running = 0;
   const server = createServer((request, response) => {
     const [, instance, name] = request.url!.split('/');
@@ -27,13 +29,14 @@ async function startApi(cleanup: Cleanup, limit: number) {
     seen.peak = Math.max(seen.peak, (running += 1));
     if (request.method === 'GET') response.flushHeaders();
     const end = () => ((running -= 1), response.end());
-    void until(() => seen.peak >= limit)
+    if (instance === stall.instance) stall.calls += 1;
+    void until(() => seen.peak >= limit && instance !== stall.instance)
       .then(() => sleep(200))
       .then(end, end);
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   cleanup.add(() => (server.close(), server.closeAllConnections()));
-  return { seen, url: `http://127.0.0.1:${(server.address() as AddressInfo).port}` };
+  return { seen, stall, url: `http://127.0.0.1:${(server.address() as AddressInfo).port}` };
 }
 
 /** Saves the program `file` of a page, followed by `more`. */
@@ -45,18 +48,32 @@ async function setUp(cleanup: Cleanup, page: string, file: string, more = '') {
   return { project, cluster };
 }
 
-test('three instances with 20 callers each make five calls to the partner at a time', async () => {
+test('three instances with 20 callers each make five calls to the partner at a time, also while one stops', async () => {
   await using cleanup = new Cleanup();
   const callers = `
     import { createClient } from '@zkl/client-sdk';
     const client = createClient();
+    process.on('SIGTERM', () => (void client.close(), console.log('closing')));
     await Promise.all(Array.from({ length: 20 }, async () => {
-      for (let call = 0; call < 100; call++) await callPartner(client, process.argv[2] + '/' + call);
+      for (let call = 0; call < 100 && client.state !== 'closed'; call++) {
+        const result = await callPartner(client, process.argv[2] + '/' + call).then(() => 'done', (error) => error.code);
+        if (client.state === 'closed') console.log('result:', result);
+      }
     }));`;
   const { project } = await setUp(cleanup, await readPage('docs/recipes.md'), 'partner.mts', callers);
-  const { seen, url } = await startApi(cleanup, 5);
-  for (const instance of INSTANCES) project.start(`node partner.mts ${url}/${instance}`);
+  const { seen, stall, url } = await startApi(cleanup, 5);
+  const [stopping] = INSTANCES.map((instance) => project.start(`exec node partner.mts ${url}/${instance}`));
   await until('several rounds of calls', () => seen.instances.size === 3 && seen.names.size >= 3);
+
+  stall.instance = 'a';
+  await until('a running call', () => stall.calls > 0);
+  stopping!.kill('SIGTERM');
+  await stopping!.printed('closing');
+  stall.instance = '';
+  expect(await stopping!.exited).toBe(0);
+  expect(new Set(stopping!.output().match(/(?<=result: ).*/g))).toEqual(new Set(['done', 'CLIENT_CLOSED']));
+  seen.instances.clear();
+  await until('calls of the others', () => seen.instances.size === 2);
   expect(seen.peak).toBe(5);
 });
 
