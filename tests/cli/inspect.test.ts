@@ -95,6 +95,7 @@ test.for([
   expect(await listed()).toMatchObject([{ path, holders: [], holderCount: 0, waiters, waiterCount: 1 }, { locks: 1 }]);
   const { stdout } = await run('locks', path);
   expect(stdout).toMatch(new RegExp(`${path} .* waiter .* permit .* bob `));
+  expect(stdout).toContain('a session with any number of calls; it queues again after each turn');
   expect(stdout).not.toMatch(/queue\b| holder |semaphore/);
   for (const target of [path, `${path}/queue`]) {
     const { code, stderr } = await run('rm', '-r', target);

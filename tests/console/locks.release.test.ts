@@ -151,8 +151,9 @@ describe.skipIf(!hasChromium)('the pages of locks and sessions', () => {
     const page = await open(baseUrl, '#/locks', LAPTOP);
     const row = page.locator('.lock');
     expect(await row.innerText()).toMatch(
-      /^\/partner\s+semaphore · 1 waiter\s+No permit is held\s+stopped\s+waiting [^·]+$/,
+      /^\/partner\s+semaphore · 1 waiting session with any number of calls\s+No permit is held\s+stopped\s+waiting [^·]+ for its next turn$/,
     );
+    await page.getByRole('heading', { name: '1 lock, at least 1 waiting call.' }).waitFor();
     await expectAccessible(page);
     await screenshot(page, 'locks-no-permit');
     await row.getByRole('link', { name: '/partner' }).click();

@@ -44,6 +44,8 @@ const endOptions = [
   },
 ] as const satisfies readonly OptionSpec[];
 
+const PERMIT_NOTE = 'a waiter for a permit is a session with any number of calls; it queues again after each turn';
+
 /** The commands that show the sessions and locks of all clients. */
 export const inspectCommands: readonly CommandSpec[] = [
   defineCommand({
@@ -133,6 +135,7 @@ async function locks(
           `possible deadlock: a holder of each of these locks waits for another: ${paths.map(showName).join(', ')}`,
         ),
       ),
+      ...(items.some(({ waiters }) => waiters[0]?.mode === 'permit') ? [output.style.quiet(PERMIT_NOTE)] : []),
       ...(items.some(({ waiterCount }) => waiterCount > 0)
         ? [output.style.quiet(spellHint(context, FREE_LOCK_HINT))]
         : []),

@@ -36,6 +36,9 @@ function kindOf({ path, holders, waiters, isElection }: LockInfo): readonly [Ico
   return isElection ? [Crown, 'leader election'] : KINDS[(holders[0] ?? waiters[0])?.mode ?? 'exclusive'];
 }
 
+/** A semaphore queues one entry for all calls of a session, and a new one after each turn. */
+export const hasWaitingSessions = ({ waiters }: LockInfo): boolean => waiters[0]?.mode === 'permit';
+
 interface Worker {
   readonly entry: LockEntry;
   owned: number;
@@ -113,6 +116,9 @@ export function GroupItem({ group, rows, partitions, ...shared }: GroupRow & Pic
 export function LockItem({ lock, problem, waitsFor, nowMs, onEnd }: LockItemProps) {
   const { path, holders, waiters, holderCount, waiterCount } = lock;
   const [icon, kind] = kindOf(lock);
+  const waiting = hasWaitingSessions(lock)
+    ? `${plural(waiterCount, 'waiting session')} with any number of calls`
+    : plural(waiterCount, 'waiter');
   return (
     <li class={`lock ${problem ?? ''}`}>
       <div class="lock-name">
@@ -122,7 +128,7 @@ export function LockItem({ lock, problem, waitsFor, nowMs, onEnd }: LockItemProp
           <small>
             {kind}
             {problem === 'stuck' && <span class="warn"> · handover stuck</span>}
-            {waiterCount > 0 && ` · ${plural(waiterCount, 'waiter')}`}
+            {waiterCount > 0 && ` · ${waiting}`}
           </small>
         ) : (
           <small class="bad" title={escapeControls(waitsFor)}>
@@ -144,6 +150,7 @@ export function LockItem({ lock, problem, waitsFor, nowMs, onEnd }: LockItemProp
               <small>
                 {(entry.mode === 'read' || entry.mode === 'write') && `${entry.mode} · `}
                 waiting {duration(nowMs - entry.createdAtMs)}
+                {entry.mode === 'permit' && ' for its next turn'}
                 <EntryData entry={entry} />
               </small>
               <EntryState entry={entry} />
