@@ -21,6 +21,12 @@ async function failureOf(page: Page, verb: string): Promise<string> {
   return dialog(page).locator('p.bad:not(:empty)').innerText();
 }
 
+/** Runs a printed command as a shell would. */
+async function expectRuns(printed: string, ...more: string[]): Promise<void> {
+  const words = execFileSync('sh', ['-c', `zkl() { printf '%s\\n' "$@"; }; ${printed}`], { encoding: 'utf8' });
+  expect(await zkl([...words.split('\n').slice(0, -1), ...more])).toMatchObject({ code: 0 });
+}
+
 describe.skipIf(!hasChromium)("the console's dialogs", () => {
   const open = useChromium();
 
@@ -63,6 +69,37 @@ describe.skipIf(!hasChromium)("the console's dialogs", () => {
     await page.getByRole('heading', { name: '/shop/db/jobs/job-0000000000' }).waitFor();
   });
 
+  it('Create and Restore wait for the missing parents, and print a command that works', { tags: 'posix' }, async () => {
+    await using cleanup = new Cleanup();
+    const { baseUrl, client } = await startConsole(cleanup);
+    await client.create('/config');
+    const runCommandOf = async (page: Page, opener: string, verb: string): Promise<void> => {
+      const command = dialog(page).locator('footer code');
+      await button(page, opener).waitFor();
+      // A hidden page does not poll, like one whose first response is slow.
+      await setHidden(page, true);
+      await button(page, opener).click();
+      expect([await button(dialog(page), verb).isDisabled(), await command.count()]).toEqual([true, 0]);
+      await setHidden(page, false);
+      const printed = await command.innerText();
+      expect(await dialog(page).getByRole('listitem').allInnerTexts()).toEqual(['/config/eu', '/config/eu/de']);
+      await button(dialog(page), 'Cancel').click();
+      await expectRuns(printed, '--endpoints', baseUrl);
+      expect((await client.get('/config/eu/de/berlin')).text()).toBe('hi');
+    };
+    const page = await open(baseUrl, '#/tree/config');
+    await button(page, 'New child').click();
+    await page.keyboard.type('eu/de/berlin\n');
+    await page.getByRole('heading', { name: '/config/eu/de/berlin' }).waitFor();
+    await append(page, 'hi');
+    await runCommandOf(page, 'Review and save', 'Create');
+
+    await client.deleteRecursive('/config/eu');
+    const deleted = await open(baseUrl, '#/tree/config/eu/de/berlin');
+    await button(deleted, /^Version 0/).click();
+    await runCommandOf(deleted, 'Restore version 0', 'Restore');
+  });
+
   it("a tenant creates the parents within its grant, and is told what it lacks in the page's terms", async () => {
     await using cleanup = new Cleanup();
     const { baseUrl, setPolicy } = await startGuarded(cleanup, { console: 'on' });
@@ -94,10 +131,8 @@ describe.skipIf(!hasChromium)("the console's dialogs", () => {
     const printed = await page.locator('code', { hasText: 'zkl undo' }).innerText();
     await expectAccessible(page);
     await expectFits(page, 'dialogs-undo');
-    const words = execFileSync('sh', ['-c', `zkl() { printf '%s\\n' "$@"; }; ${printed}`], { encoding: 'utf8' });
     // Without a terminal to ask on, the command needs the zxid.
-    const answers = ['--at', String(before), '--endpoints', baseUrl];
-    expect(await zkl([...words.split('\n').slice(0, -1), ...answers])).toMatchObject({ code: 0 });
+    await expectRuns(printed, '--at', String(before), '--endpoints', baseUrl);
     expect([(await client.get(`${top}/db/url`)).text(), (await client.get(`${top}/name`)).text()]).toEqual(['a', 'b']);
   });
 

@@ -1,5 +1,5 @@
 import type { Client } from '@zkl/client-sdk/web';
-import { usePolled } from '../frame/activity.js';
+import { usePolled, type Polled } from '../frame/activity.js';
 import { LOCAL, may } from '../frame/connection.js';
 import { parentOf } from '../paths.js';
 import { Empty } from '../ui/empty.js';
@@ -16,14 +16,14 @@ async function readMissingParents(from: Client, path: string, signal: AbortSigna
   return missing;
 }
 
-/** The ancestors that do not exist, from the top. Undefined until they have been read. */
-export function useMissingParents(path: string): readonly string[] | undefined {
-  return usePolled((from, signal) => readMissingParents(from, path, signal), POLL_MS, [path]).value;
+/** The ancestors that do not exist, from the top. */
+export function useMissingParents(path: string): Polled<readonly string[]> {
+  return usePolled((from, signal) => readMissingParents(from, path, signal), POLL_MS, [path]);
 }
 
 /** Takes the place of the value of a znode that does not exist. */
 export function MissingZnode({ path }: { readonly path: string }) {
-  const parents = useMissingParents(path);
+  const parents = useMissingParents(path).value;
   // An undo of this znode alone would restore only a part of a deleted subtree.
   const top = parents && (parents[0] ?? path);
   return (

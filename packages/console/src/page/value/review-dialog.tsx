@@ -1,6 +1,6 @@
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
 import { findSyntaxProblem } from '../../syntax.js';
-import { escapeControls, plural } from '../format.js';
+import { escapeControls, messageOf, plural } from '../format.js';
 import { client } from '../frame/connection.js';
 import { ConfirmDialog } from '../ui/confirm-dialog.js';
 import { createCommand, setCommand } from './commands.js';
@@ -83,7 +83,10 @@ export function ReviewDialog({ path, znode, proposal, format, draftText, onWritt
   const { data } = proposal;
   const ttlMs = form.mode === 'ttl' ? parseTtl(form.ttl) : undefined;
   const sequential = reviewed === undefined && form.sequential && form.mode !== 'container';
-  const parents = useMissingParents(path) ?? [];
+  const missing = useMissingParents(path);
+  const parents = missing.value ?? [];
+  // The write and its command depend on the missing parents.
+  const isIncomplete = reviewed === undefined && missing.value === undefined;
   const settings: CreateSettings = { mode: form.mode, ttlMs, sequential, parents };
   const isTtlInvalid = reviewed === undefined && form.mode === 'ttl' && ttlMs === undefined;
   const isOutdated = phase !== 'writing' && !isSameWrite(znode?.stat, reviewed?.stat);
@@ -116,15 +119,18 @@ export function ReviewDialog({ path, znode, proposal, format, draftText, onWritt
     <ConfirmDialog
       title={`${verb} ${escapeControls(path)}${target}`}
       verb={problem === undefined ? verb : `${verb} anyway`}
-      command={commandOf(path, reviewed, proposal, settings)}
+      command={isIncomplete ? undefined : commandOf(path, reviewed, proposal, settings)}
       isWide
       isDanger={isOverwrite}
-      isDisabled={isTtlInvalid || isOutdated}
+      isDisabled={isIncomplete || isTtlInvalid || isOutdated}
       onConfirm={confirm}
       onClose={onClose}
     >
       <Summary reviewed={reviewed} data={data} />
       {reviewed === undefined && <Creation parents={parents} isRestore={proposal.source === 'history'} />}
+      {isIncomplete && missing.error !== undefined && (
+        <p class="notice">The parents could not be read: {messageOf(missing.error)}</p>
+      )}
       {isStored && <p class="notice">The znode already has this value.</p>}
       {isOutdated && <Outdated isDeleted={znode === undefined} onUpdate={() => setReviewed(znode)} />}
       {isOverwrite && !isOutdated && (
