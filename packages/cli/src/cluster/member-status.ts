@@ -47,6 +47,9 @@ export async function readMemberStatus(
 /**
  * How far a server's applied state lags behind the highest committed zxid: a number of writes if
  * both are in the same epoch, otherwise a number of epochs.
+ *
+ * Servers report at different moments, so under load the earlier one seems to lag. A lag therefore
+ * counts only as far as a single status confirms it: the server's own, or that of its leader.
  */
 export function lagOf(
   status: ServerStatus,
@@ -54,5 +57,15 @@ export function lagOf(
 ): { readonly writes: number } | { readonly epochs: number } {
   const furthest = all.reduce((most, { committedZxid }) => (committedZxid > most ? committedZxid : most), 0n);
   const epochs = Number((furthest >> 32n) - (status.appliedZxid >> 32n));
-  return epochs > 0 ? { epochs } : { writes: Math.max(0, Number(furthest - status.appliedZxid)) };
+  if (epochs > 0) return { epochs };
+  const confirmed = Math.max(Number(status.committedZxid - status.appliedZxid), unacknowledgedBy(status, all));
+  return { writes: Math.max(0, Math.min(confirmed, Number(furthest - status.appliedZxid))) };
+}
+
+/** The number of committed writes that a server has not acknowledged; infinite if unknown. */
+function unacknowledgedBy({ serverId, role, epoch }: ServerStatus, all: readonly ServerStatus[]): number {
+  if (role === 'leading') return 0;
+  const leader = all.find((each) => each.role === 'leading' && each.epoch === epoch);
+  const peer = leader?.peers.find((each) => each.serverId === serverId);
+  return leader && peer?.synced ? Number(leader.committedZxid - peer.durableZxid) : Infinity;
 }

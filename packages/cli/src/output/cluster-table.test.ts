@@ -10,6 +10,7 @@ function row(id: number, role: ServerStatus['role']): ServerRow {
   const status = {
     ...{ serverId: id, role, serving: true, epoch: 12, leaderId: 1, digests: [], writesRefused: '', notServing: '' },
     ...{ lastLoggedZxid: zxid, committedZxid: zxid, appliedZxid: zxid, digestZxid: zxid, digest: '0123456789abcdef' },
+    peers: [1, 2, 3].filter((each) => each !== id).map((serverId) => ({ serverId })),
   } as unknown as ServerStatus;
   return { id, address: `127.0.0.1:1700${id}`, pid: 4_194_304, status, absence: undefined };
 }
@@ -46,7 +47,6 @@ test('says why a server was not asked, and which server reported its status', ()
 describe('servers with data of different histories', () => {
   const of = (id: number, role: ServerStatus['role'], history: string | undefined, clusterId = 'zkl'): ServerRow => {
     const plain = row(id, role);
-    const peers = [1, 2, 3].filter((each) => each !== id).map((serverId) => ({ serverId }));
     return {
       ...plain,
       status: {
@@ -54,7 +54,6 @@ describe('servers with data of different histories', () => {
         history,
         clusterId,
         snapshotZxid: 0n,
-        peers: peers as unknown as ServerStatus['peers'],
       },
     };
   };
@@ -95,6 +94,24 @@ describe('servers with data of different histories', () => {
 test('a terminal of 80 columns shows epoch, digest and lag', () => {
   const [head] = formatCluster(rows, createStyle(false), 80).split('\n');
   expect(head?.split(/ +/)).toEqual(['id', 'address', 'pid', 'role', 'epoch', 'applied', 'digest', 'lag']);
+});
+
+test('a server does not lag because it reported before the others', () => {
+  const at = (id: number, role: ServerStatus['role'], writes: bigint, more = {}): ServerRow => {
+    const plain = row(id, role);
+    const zxids = { committedZxid: zxid + writes, appliedZxid: zxid + writes, snapshotZxid: 0n };
+    return { ...plain, status: { ...plain.status!, ...zxids, ...more } };
+  };
+  const peer = (serverId: number, writes: bigint, synced = true) => ({ serverId, synced, durableZxid: zxid + writes });
+  const all = [
+    at(1, 'leading', 0n, { peers: [peer(2, 0n), peer(3, 0n), peer(4, -7n), peer(5, 0n), peer(6, 0n, false)] }),
+    at(2, 'following', 2n),
+    at(3, 'following', -1n),
+    at(4, 'following', -7n),
+    at(5, 'following', 0n, { appliedZxid: zxid - 3n }),
+    at(6, 'following', -9n),
+  ];
+  expect(all.map((each) => jsonServer(each, all)['lag'])).toEqual([0, 0, 0, 7, 3, 11].map((writes) => ({ writes })));
 });
 
 test('a server that does not serve says why', () => {

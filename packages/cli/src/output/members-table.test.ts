@@ -82,7 +82,7 @@ test('the status counts the voters of the newest member list, and marks the othe
     const status = {
       ...{ serverId: id, role: id === 1 ? 'leading' : 'following', serving, epoch: 2, leaderId: 1, digests: [] },
       ...{ lastLoggedZxid: 1n, committedZxid: 1n, appliedZxid: 1n, digestZxid: 1n, snapshotZxid: 0n, digest: 'a' },
-      ...{ writesRefused: '', notServing: '' },
+      ...{ writesRefused: '', notServing: '', peers: [] },
     } as unknown as ServerStatus;
     return { id, address: `db${id}:7001`, status, memberList, absence: undefined };
   };
