@@ -158,7 +158,8 @@ describe.skipIf(!hasChromium)('the pages of locks and sessions', () => {
     await screenshot(page, 'locks-no-permit');
     await row.getByRole('link', { name: '/partner' }).click();
     await page.getByRole('button', { name: 'Delete' }).click();
-    await page.getByRole('dialog').getByText('two holders at once').waitFor();
+    await page.getByRole('dialog').getByText('The lock /partner has a waiter').waitFor();
+    expect(await page.getByRole('dialog').getByRole('button', { name: 'Delete' }).isDisabled()).toBe(true);
   });
 
   it('the names of holders and waiters are not cut, on a laptop and on a phone', async () => {
