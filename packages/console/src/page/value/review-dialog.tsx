@@ -1,6 +1,7 @@
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
 import { findSyntaxProblem } from '../../syntax.js';
 import { escapeControls, messageOf, plural } from '../format.js';
+import type { Polled } from '../frame/activity.js';
 import { client } from '../frame/connection.js';
 import { ConfirmDialog } from '../ui/confirm-dialog.js';
 import { createCommand, setCommand } from './commands.js';
@@ -127,10 +128,7 @@ export function ReviewDialog({ path, znode, proposal, format, draftText, onWritt
       onClose={onClose}
     >
       <Summary reviewed={reviewed} data={data} />
-      {reviewed === undefined && <Creation parents={parents} isRestore={proposal.source === 'history'} />}
-      {isIncomplete && missing.error !== undefined && (
-        <p class="notice">The parents could not be read: {messageOf(missing.error)}</p>
-      )}
+      {reviewed === undefined && <Creation missing={missing} isRestore={proposal.source === 'history'} />}
       {isStored && <p class="notice">The znode already has this value.</p>}
       {isOutdated && <Outdated isDeleted={znode === undefined} onUpdate={() => setReviewed(znode)} />}
       {isOverwrite && !isOutdated && (
@@ -161,9 +159,17 @@ function Summary({ reviewed, data }: { readonly reviewed: Znode | undefined; rea
   );
 }
 
-function Creation({ parents, isRestore }: { readonly parents: readonly string[]; readonly isRestore: boolean }) {
+function Creation({
+  missing,
+  isRestore,
+}: {
+  readonly missing: Polled<readonly string[]>;
+  readonly isRestore: boolean;
+}) {
+  const { value: parents = [], error } = missing;
   return (
     <>
+      {error !== undefined && <p class="notice">The parents could not be read: {messageOf(error)}</p>}
       {parents.length > 0 && (
         <div>
           <p>Also creates {plural(parents.length, 'missing parent')}, without data:</p>
