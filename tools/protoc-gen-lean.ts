@@ -1,6 +1,6 @@
 /**
  * A plugin for `buf generate`. It writes `@zkl/protocol/lean`: the services that the client calls,
- * with all that they use, as an outline. `packages/protocol/src/outline.ts` says why.
+ * with all that they use, as an outline. `packages/protocol/src/descriptor-outline.ts` says why.
  */
 import {
   create,
@@ -20,7 +20,7 @@ import {
   FileDescriptorSetSchema,
 } from '@bufbuild/protobuf/wkt';
 import { buffer } from 'node:stream/consumers';
-import type { FieldOutline, MethodOutline } from '../packages/protocol/src/outline.js';
+import type { FieldOutline, MethodOutline } from '../packages/protocol/src/descriptor-outline.js';
 
 /** The services of each file. A bundle has the later ones only if the application uses them. */
 const FILES = {
@@ -41,7 +41,9 @@ function outlineField(field: DescField, index: number): FieldOutline {
   const named = field.message ?? field.enum;
   const isForeign = named !== undefined && named.typeName !== `zkl.v1.${named.name}`;
   if (field.fieldKind === 'map' || field.oneof !== undefined || isForeign) {
-    throw new Error(`${field.toString()}: outline.ts has yet to learn maps, oneofs, and nested or foreign types`);
+    throw new Error(
+      `${field.toString()}: descriptor-outline.ts has yet to learn maps, oneofs, and nested or foreign types`,
+    );
   }
   const type = named?.name ?? field.proto.type;
   if (field.fieldKind === 'list') return [field.number, type, 'repeated'];

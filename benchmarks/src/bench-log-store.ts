@@ -3,7 +3,7 @@ import { mkdtemp, open, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { openDataFolder } from '@zkl/log-store';
-import { inTurns, medianRatio } from './in-turns.js';
+import { inTurns, medianRatio } from './alternating-rounds.js';
 import { median } from './latencies.js';
 import { Cleanup } from './locks/cleanup.js';
 

@@ -5,11 +5,11 @@ import nodeTls, { type EphemeralKeyInfo } from 'node:tls';
 import type { ProcessCluster } from '@zkl/cli/cluster';
 import { serverCpuMs, withCluster } from './bench-cluster.js';
 import { usageOf } from './compare/systems/usage.js';
-import { inTurns, medianRatio } from './in-turns.js';
+import { inTurns, medianRatio } from './alternating-rounds.js';
 import { builtSdk } from './locks/built-sdk.js';
 import { Cleanup } from './locks/cleanup.js';
 import type { Sdk } from './locks/zkl.js';
-import { policyWith } from './policy-with.js';
+import { policyWith } from './benchmark-policy.js';
 import { WriteLoad } from './write-load.js';
 
 /** Options of `bench tls`. */

@@ -1,5 +1,5 @@
 import { serverCpuMs, startVersion, withCluster, type Version } from './bench-cluster.js';
-import { inTurns, medianRatio } from './in-turns.js';
+import { inTurns, medianRatio } from './alternating-rounds.js';
 import { median, type Latencies } from './latencies.js';
 import { builtSdk } from './locks/built-sdk.js';
 import { Cleanup } from './locks/cleanup.js';

@@ -5,7 +5,7 @@ import { createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
-import { blocksOf, readPage } from '../cli/follow-page.js';
+import { blocksOf, readPage } from '../cli/manual/follow-page.js';
 import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import { installRunner, Job } from './job.js';
 

@@ -4,7 +4,7 @@ import type { DescMethod, DescService } from '@bufbuild/protobuf';
 import { createClient, type Transport } from '@connectrpc/connect';
 import * as protocol from '@zkl/protocol';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { METHOD_NEEDS } from '../../packages/server/src/security/auth/needs.js';
+import { METHOD_NEEDS } from '../../packages/server/src/security/auth/required-rights.js';
 import { detailOf } from '../server/clients.js';
 import { pathOf } from '../server/raw-client.js';
 import { openSession } from '../server/stream-client.js';

@@ -7,7 +7,7 @@ import { backupSource, saveBackup } from '@zkl/client-sdk/backup';
 import { followCluster } from '@zkl/server/backup';
 import { expect, it } from 'vitest';
 import { fileWith, hashOf, tokenOf } from '../auth/support.js';
-import { runInProcess, startSite } from '../cli/transfer-site.js';
+import { runInProcess, startSite } from '../cli/transfer/transfer-site.js';
 import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import { startServer } from '../support/cluster.js';
 import { freePort } from '../support/ports.js';

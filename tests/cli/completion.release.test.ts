@@ -6,7 +6,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { CLUSTER_FILE } from '../../packages/cli/src/cluster/cluster-file.js';
+import { CLUSTER_FILE } from '../../packages/cli/src/local-cluster/state/cluster-file.js';
 import { Cluster } from '../support/cluster.js';
 import { NEVER_MS, until } from '../support/until.js';
 import { startZkl, zkl } from './run-zkl.js';

@@ -8,7 +8,7 @@ import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import { startCluster } from '../support/cluster.js';
 import { PATIENCE_MS } from '../support/until.js';
 import { startZkl } from './run-zkl.js';
-import { runInProcess, siteAt, startSite } from './transfer-site.js';
+import { runInProcess, siteAt, startSite } from './transfer/transfer-site.js';
 
 const patiently = { timeout: PATIENCE_MS };
 

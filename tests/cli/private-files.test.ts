@@ -3,7 +3,7 @@ import { chmodSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
-import { type Site, startSite } from './transfer-site.js';
+import { type Site, startSite } from './transfer/transfer-site.js';
 
 const cleanup = new Cleanup();
 let site: Site;

@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { createClient } from '@zkl/client-sdk';
 import { openProcessCluster } from '@zkl/cli/cluster';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { runStart } from './run-start.js';
+import { runStart } from './local-cluster/run-start.js';
 import { zkl } from './run-zkl.js';
 
 let folder: string;

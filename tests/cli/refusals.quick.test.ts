@@ -4,7 +4,7 @@ import { createClient, enqueue, fencedGet, fencedSet, Lock, schedule, Schedules 
 import { Redlock } from '@zkl/redlock';
 import { afterAll, describe, expect, test } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
-import { startSite } from './transfer-site.js';
+import { startSite } from './transfer/transfer-site.js';
 
 const cleanup = new Cleanup();
 const site = await startSite(cleanup);

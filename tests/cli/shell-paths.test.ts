@@ -2,7 +2,7 @@ import { PassThrough } from 'node:stream';
 import type { Client } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { commandTable } from '../../packages/cli/src/commands/table.js';
+import { commandTable } from '../../packages/cli/src/commands/command-table.js';
 import { NAMES_MAX } from '../../packages/cli/src/completion/candidate.js';
 import { type Environment, main } from '../../packages/cli/src/main.js';
 import { complete } from '../../packages/cli/src/shell/complete.js';

@@ -8,7 +8,7 @@ import { imageSettings, readSource } from './support.js';
 async function flagsOn(cores: number): Promise<readonly string[]> {
   vi.resetModules();
   vi.doMock('node:os', () => ({ availableParallelism: () => cores }));
-  return (await import('../../packages/server/src/base/node-flags.js')).SERVER_NODE_FLAGS;
+  return (await import('../../packages/server/src/base/process/nodejs-flags.js')).SERVER_NODE_FLAGS;
 }
 
 it("only a small machine sizes V8's thread pool by its cores", async () => {

@@ -1,6 +1,6 @@
 // Runs the transactions and migrations of docs/locks.md on PostgreSQL, in processes that freeze.
 import { describe, expect, test } from 'vitest';
-import { blocksOf, Project, readPage } from '../cli/follow-page.js';
+import { blocksOf, Project, readPage } from '../cli/manual/follow-page.js';
 import { Cleanup } from '../support/cleanup.js';
 import { startCluster } from '../support/cluster.js';
 import { openDatabase, postgresBin } from '../support/postgres.js';

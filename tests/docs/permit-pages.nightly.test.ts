@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { scheduleEach, Schedules } from '@zkl/client-sdk';
 import { describe, expect, test } from 'vitest';
-import { blocksOf, Project, readPage } from '../cli/follow-page.js';
+import { blocksOf, Project, readPage } from '../cli/manual/follow-page.js';
 import { Cleanup } from '../support/cleanup.js';
 import { startCluster } from '../support/cluster.js';
 import { openDatabase, postgresBin } from '../support/postgres.js';

@@ -7,7 +7,7 @@ import { startProcessCluster, type ProcessCluster } from '@zkl/cli/cluster';
 import { createClient, withLock, type Client } from '@zkl/client-sdk';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { nginxPath, startNginxWith } from '../browser/nginx.js';
-import { blocksOf, readPage } from '../cli/follow-page.js';
+import { blocksOf, readPage } from '../cli/manual/follow-page.js';
 import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import { startCluster, type Cluster } from '../support/cluster.js';
 import { freePort } from '../support/ports.js';

@@ -1,7 +1,7 @@
 // Runs the handler of docs/locks.md in a process that freezes, as a serverless host makes it.
 import { lockHolder, withLock } from '@zkl/client-sdk';
 import { describe, expect, test } from 'vitest';
-import { blocksOf, Project, readPage } from '../cli/follow-page.js';
+import { blocksOf, Project, readPage } from '../cli/manual/follow-page.js';
 import { Cleanup } from '../support/cleanup.js';
 import { startCluster } from '../support/cluster.js';
 import { until } from '../support/until.js';

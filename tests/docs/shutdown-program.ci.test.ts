@@ -2,7 +2,7 @@
 /** Runs the worker of docs/shutdown.md as a real process, and sends it real signals. */
 import { withLock } from '@zkl/client-sdk';
 import { expect, test } from 'vitest';
-import { blocksOf, Project, readPage } from '../cli/follow-page.js';
+import { blocksOf, Project, readPage } from '../cli/manual/follow-page.js';
 import { Cleanup } from '../support/cleanup.js';
 import { startCluster } from '../support/cluster.js';
 import { until } from '../support/until.js';

@@ -1,7 +1,7 @@
 /** Runs `shutDownOnSignal` of docs/shutdown.md in a real service that has announced itself. */
 import { ServiceDirectory } from '@zkl/client-sdk';
 import { expect, test } from 'vitest';
-import { blocksOf, Project, readPage } from '../cli/follow-page.js';
+import { blocksOf, Project, readPage } from '../cli/manual/follow-page.js';
 import { Cleanup } from '../support/cleanup.js';
 import { startCluster } from '../support/cluster.js';
 import { until } from '../support/until.js';

@@ -6,7 +6,7 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { packAll } from '../../tools/packages.js';
 import { runProgram } from '../../tools/run-program.js';
-import { ROOT } from '../cli/follow-page.js';
+import { ROOT } from '../cli/manual/follow-page.js';
 import { temporaryDirectory, type Cleanup } from '../support/cleanup.js';
 
 const CACHE = join(process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache'), 'zkl', 'frameworks');

@@ -14,12 +14,12 @@ const DECODES =
 const EXEMPT: Readonly<Record<string, string>> = {
   'packages/server/src/bin/inspect-command.ts': 'reads what it has made itself, to print it',
   'packages/server/src/bin/config-command.ts': 'reads what it has made itself, to print it',
-  'packages/server/src/base/pretty-stream.ts': "reads the lines of the process's own logger",
+  'packages/server/src/base/logging/pretty-stream.ts': "reads the lines of the process's own logger",
   'packages/server/src/api/rpc/framework-errors.ts':
     "reads the body of an error that Connect has made; the endpoints' target goes through it",
   'packages/server/src/api/services/connect-stream.ts': 'decodes the messages that the server has just encoded',
   'packages/server/src/api/services/json-frames.ts': 'decodes the messages that the server has just encoded',
-  'packages/cli/src/cluster/server-program.ts': 'reads the manifest of an installed package',
+  'packages/cli/src/local-cluster/process/server-program.ts': 'reads the manifest of an installed package',
   'packages/cli/src/kubernetes/kubernetes-api.ts':
     "JSON.parse and a zod schema on the API server's response; any failure becomes one error",
   'packages/cli/src/kubernetes/secrets/secrets-api.ts':
@@ -27,12 +27,12 @@ const EXEMPT: Readonly<Record<string, string>> = {
   'packages/cli/src/kubernetes/secrets/complete-policy.ts':
     "JSON.parse and a zod schema, then the server's parser of policies, which has a target",
   'packages/cli/src/kubernetes/pod-address.ts': 'one anchored pattern, which returns undefined for any other text',
-  'packages/cli/src/output/bytes.ts': 'shows data; invalid UTF-8 is shown as such, which its test tries',
-  'packages/cli/src/transfer/moment.ts': "passes an option's text to the parser of --until",
+  'packages/cli/src/output/format-value.ts': 'shows data; invalid UTF-8 is shown as such, which its test tries',
+  'packages/cli/src/transfer/past-point-options.ts': "passes an option's text to the parser of --until",
   'packages/cli/src/commands/schedules/schedules-commands.ts':
     'one pattern and Date.parse; any other text is a usage error',
-  'packages/cli/src/undo/selection.ts': 'one anchored pattern; any other text is a usage error',
-  'packages/cli/src/undo/recipe-znodes.ts': 'JSON.parse of a value; any failure means that it is no job record',
+  'packages/cli/src/undo/selected-writes.ts': 'one anchored pattern; any other text is a usage error',
+  'packages/cli/src/undo/rules/recipe-znodes.ts': 'JSON.parse of a value; any failure means that it is no job record',
   'packages/server/src/backup/restore/remote/serve-sources.ts':
     'JSON.parse of a request that has proved the peer secret; any failure becomes one error',
   'packages/server/src/backup/restore/remote/source-stream.ts':
@@ -41,12 +41,12 @@ const EXEMPT: Readonly<Record<string, string>> = {
   'packages/server/src/metrics/count-jobs.ts': "TextDecoder, which takes any bytes; the job's record has a target",
   'packages/cli/src/demo/write-load.ts': 'reads what the demo wrote',
   'packages/cli/src/output/job-tables.ts': 'JSON that it has just written itself',
-  'packages/client-sdk/src/client/typed-znode/read-back.ts': 'JSON that an edit has just written',
+  'packages/client-sdk/src/client/typed-znode/round-trip-check.ts': 'JSON that an edit has just written',
   'packages/client-sdk/src/recipes/service-discovery.ts': 'JSON that it has just written itself',
-  'packages/server/src/coordination/queue/lock-queues.ts': 'TextDecoder, which takes any bytes',
-  'packages/wire/src/lock-entries.ts': 'one anchored pattern, which returns undefined for any other text',
-  'packages/wire/src/log-writer.ts': 'JSON that it has just written itself',
-  'packages/client-sdk/src/recipes/schedule/parsed-cron.ts': 'caches what the library croner has parsed',
+  'packages/server/src/coordination/lock-queue/lock-queues.ts': 'TextDecoder, which takes any bytes',
+  'packages/wire/src/paths/lock-entries.ts': 'one anchored pattern, which returns undefined for any other text',
+  'packages/wire/src/options/logger-adapter.ts': 'JSON that it has just written itself',
+  'packages/client-sdk/src/recipes/schedule/cron/parsed-cron.ts': 'caches what the library croner has parsed',
   'packages/client-sdk/src/recipes/group.ts': 'TextDecoder, which takes any bytes',
   'packages/client-sdk/src/recipes/counter.ts':
     'TextDecoder, which takes any bytes; a text that is no number is INVALID_VALUE, which its test tries',

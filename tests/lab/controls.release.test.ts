@@ -1,5 +1,5 @@
-import { LESSONS } from '@zkl/lab/words/lessons';
-import { demonstrationOf, MISTAKES } from '@zkl/lab/words/mistakes';
+import { LESSONS } from '@zkl/lab/texts/lessons';
+import { demonstrationOf, MISTAKES } from '@zkl/lab/texts/bug-descriptions';
 import type { Browser, Locator, Page } from 'playwright-core';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { buildPage } from '../../tools/lab/build-page.js';

@@ -1,12 +1,12 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { LESSONS } from '@zkl/lab/words/lessons';
+import { LESSONS } from '@zkl/lab/texts/lessons';
 import type { Page } from 'playwright-core';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { referenceOf } from '../../packages/course/src/answers.js';
+import { referenceOf } from '../../packages/course/src/sample-answers.js';
 import { EXERCISES } from '../../packages/course/src/exercises.js';
-import { WorkFolder } from '../../packages/course/src/work-folder.js';
+import { WorkFolder } from '../../packages/course/src/work-directory.js';
 import { chromiumPath, launchChromium } from '../browser/browser.js';
 import { hashesInPage } from './support.js';
 

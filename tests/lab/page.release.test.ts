@@ -2,7 +2,7 @@ import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { LESSONS } from '@zkl/lab/words/lessons';
+import { LESSONS } from '@zkl/lab/texts/lessons';
 import { LAB_URL, runSeed } from '@zkl/simulator/core';
 import type { Browser, BrowserContextOptions, Locator, Page } from 'playwright-core';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';

@@ -5,7 +5,7 @@ import { createClient, isZklError, Lock, Queue } from '@zkl/client-sdk';
 import { PROBLEMS, readDataFacts } from '@zkl/client-sdk/internal/problems';
 import { expect, it, vi } from 'vitest';
 import { WatchLag } from '../../packages/server/src/metrics/watch-lag.js';
-import { PeerQueries } from '../../packages/server/src/peer/calls/peer-queries.js';
+import { PeerQueries } from '../../packages/server/src/peer/peer-queries.js';
 import { fileWith, POLICY, startGuarded, tokenOf } from '../auth/support.js';
 import { zkl } from '../cli/run-zkl.js';
 import { Cleanup, temporaryDirectory } from '../support/cleanup.js';

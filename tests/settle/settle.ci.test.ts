@@ -11,7 +11,7 @@ import * as redlock4 from '@zkl/redlock/v4';
 import * as serverBackup from '@zkl/server/backup';
 import { startTestCluster } from '@zkl/testing';
 import { expect, it } from 'vitest';
-import { commandTable } from '../../packages/cli/src/commands/table.js';
+import { commandTable } from '../../packages/cli/src/commands/command-table.js';
 import { CALLS } from './calls.js';
 import { COMMANDS, LOCAL_COMMANDS } from './commands.js';
 import { NEST_CALLS } from './nest-calls.js';

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { NameServer } from '../sdk/name-server.js';
+import { NameServer } from '../sdk/cluster/name-server.js';
 import { type Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import { ServerProcess } from '../support/server-process.js';
 

@@ -2,9 +2,9 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { posix } from 'node:path';
 import type { Mutant } from './mutants.js';
-import { hashOf, load, save } from './store.js';
+import { hashOf, load, save } from './result-store.js';
 import type { PassedTest } from './test-worker.js';
-import type { Candidate, Worker } from './trial.js';
+import type { Candidate, Worker } from './mutant-trial.js';
 
 interface Measurement {
   readonly version: string;

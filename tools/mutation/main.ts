@@ -15,8 +15,8 @@ import { mutate, type Mutant } from './mutants.js';
 import { findImporters, relatedFiles } from './related-tests.js';
 import { formatReport, type Result } from './report.js';
 import { ALL_LINES, changedLines, isBelow, isMutable, overlaps, type Lines } from './scope.js';
-import { load, save } from './store.js';
-import { chooseTests, tryMutant, type Candidate, type Verdict } from './trial.js';
+import { load, save } from './result-store.js';
+import { chooseTests, tryMutant, type Candidate, type Verdict } from './mutant-trial.js';
 import type * as Pool from './worker-pool.js';
 
 function positiveNumber(text: string): number {

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { installOnDemand } from '../install-on-demand.js';
-import { hashOf, load, save } from './store.js';
+import { hashOf, load, save } from './result-store.js';
 
 type Range = Record<'start' | 'end', { readonly line: number; readonly column: number }>;
 

@@ -15,7 +15,7 @@ test('tests beside the source come first, then changed ones, then those of its p
 });
 
 test('imports are followed into other packages', () => {
-  const file = 'tests/sdk/recipes.test.ts';
+  const file = 'tests/sdk/recipes/recipes.test.ts';
   const source = 'packages/consensus/src/node/consensus-node.ts';
   expect(relatedFiles(source, findImporters([file]), () => true).flat()).toEqual([file]);
 });

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { ALL_LINES, changedLines, isMutable, overlaps } from './scope.js';
 
-it.each(['child-process/guarded-command', 'child-process/list-processes', 'cluster/process-identity'])(
+it.each(['child-process/guarded-command', 'child-process/list-processes', 'local-cluster/process/process-identity'])(
   '%s, which selects processes to kill, is never mutated',
   (name) => {
     const path = `packages/cli/src/${name}.ts`;

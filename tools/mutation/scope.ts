@@ -9,7 +9,7 @@ export const ALL_LINES: Lines = [1, Infinity];
 
 const SOURCE = /^packages\/[^/]+\/src\/(?!testing\/|gen\/).*(?<!\.test|\.bench|\.d)\.ts$/;
 /** These select the processes to kill, so a mutant could kill every process of the user. */
-const NEVER_MUTATED = /^packages\/cli\/src\/(?:child-process\/(?!user-command)|cluster\/process-)/;
+const NEVER_MUTATED = /^packages\/cli\/src\/(?:child-process\/(?!user-command)|local-cluster\/(?:process\/)?process-)/;
 
 export const isMutable = (file: string): boolean => SOURCE.test(file) && !NEVER_MUTATED.test(file);
 

@@ -2,7 +2,7 @@ import type { Plugin } from 'vitest/config';
 import { bundledPackages, type Rewrite } from '../testing/bundle.js';
 import { projectOf } from '../testing/tiers.js';
 import { TestWorker } from './test-worker.js';
-import type { Worker } from './trial.js';
+import type { Worker } from './mutant-trial.js';
 
 /** Runs each test file in a process that it shares only with the files that cannot disturb it. */
 export function createWorkerPool(rewrite: Rewrite): Worker {

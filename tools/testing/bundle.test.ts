@@ -3,5 +3,5 @@ import { importFewFiles } from './bundle.js';
 
 it('a test of one module needs no bundle, but a test that starts a server does', () => {
   expect(importFewFiles(['packages/client-sdk/src/engine/codec/byte-slab.test.ts'])).toBe(true);
-  expect(importFewFiles(['tests/sdk/jobs.test.ts'])).toBe(false);
+  expect(importFewFiles(['tests/sdk/recipes/fencing-and-run-once.test.ts'])).toBe(false);
 });

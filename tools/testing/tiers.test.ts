@@ -9,8 +9,8 @@ it.each([
   ['tests/new/new.test.ts', 'ci'],
   ['tests/server-cases/new.test.ts', 'ci'],
   ['tests/upgrade/upgrade.test.ts', 'ci'],
-  ['tests/cli/undo.nightly.test.ts', 'nightly'],
-  ['tests/cli/examples.release.test.ts', 'release'],
+  ['tests/cli/undo/undo.nightly.test.ts', 'nightly'],
+  ['tests/cli/manual/examples.release.test.ts', 'release'],
 ])('%s runs in the tier %s', (path, tier) => {
   expect(tierOf(path)).toBe(tier);
 });
@@ -18,18 +18,18 @@ it.each([
 it.each([
   ['tests/sdk/contract/busy-client.test.ts', ['quick+slow']],
   ['tests/sdk/contract/contract.test.ts', ['quick', 'quick+slow', 'nightly']],
-  ['packages/wire/src/utf8.test.ts', ['quick', 'quick+slow', 'nightly']],
+  ['packages/wire/src/encoding/utf8.test.ts', ['quick', 'quick+slow', 'nightly']],
   ['packages/consensus/src/memory/memory-log-store.test.ts', ['quick+slow', 'nightly']],
   ['tests/upgrade/upgrade.test.ts', ['ci']],
-  ['tests/cli/undo.nightly.test.ts', ['nightly']],
-  ['tests/cli/examples.release.test.ts', ['release']],
+  ['tests/cli/undo/undo.nightly.test.ts', ['nightly']],
+  ['tests/cli/manual/examples.release.test.ts', ['release']],
 ])('%s is loaded in the modes %j', (path, modes) => {
   expect(['quick', 'quick+slow', 'ci', 'nightly', 'release'].filter((mode) => runsIn(mode, path))).toEqual(modes);
 });
 
 it.each([
   ['tools/testing/tiers.test.ts', 'unit'],
-  ['tests/cli/examples.release.test.ts', 'integration'],
+  ['tests/cli/manual/examples.release.test.ts', 'integration'],
   ['packages/simulator/src/world/simulation.ci.test.ts', 'planted'],
   ['packages/client-sdk/src/engine/stream/retry-pause.test.ts', 'sources'],
   ['packages/client-sdk/src/client/typed-znode/update-znode.test.ts', 'timers'],

@@ -5,7 +5,7 @@
 import { SdkClients } from '../sdk-load/clients.js';
 import { runFill } from '../sdk-load/fill.js';
 import { runDeploy, runExpiry } from '../sdk-load/fleet.js';
-import { runFlow } from '../sdk-load/flow.js';
+import { runFlow } from '../sdk-load/steady-writer.js';
 import { runIdle } from '../sdk-load/idle.js';
 import { runLoad } from '../sdk-load/load.js';
 import { parseArguments, onInputEnd } from '../sdk-load/protocol.js';

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { Generator, type GeneratorArgs, type GeneratorEvent } from './generators/generator.js';
-import type { Kept } from './kept.js';
+import type { Kept } from './kept-resources.js';
 import type { Metrics, Round } from './results.js';
 import { laterWarmupSeconds, type Settings } from './settings.js';
 import { Cluster } from './systems/cluster.js';

@@ -1,11 +1,11 @@
 import { mkdir, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Bench, WarmServers } from './bench.js';
-import { Kept } from './kept.js';
+import { Kept } from './kept-resources.js';
 import { currentLoad, describeMachine } from './machine.js';
 import type { Say } from './peers/packages.js';
 import { findPeers, type PeerOptions } from './peers/find-peers.js';
-import { elapsedMinutes, planTurns, type Turn } from './plan.js';
+import { elapsedMinutes, planTurns, type Turn } from './remaining-rounds.js';
 import { formatNumber, summaryTable, terminalTable } from './report/tables.js';
 import { writeReport } from './report/write-report.js';
 import type { Results, Round } from './results.js';

@@ -9,7 +9,7 @@ import { CALL_FEATURES, PLAIN } from './call-features.js';
 import type { Sdk } from './callers.js';
 import { openCountingLink } from './counting-link.js';
 import type { Feature } from './feature.js';
-import { reportOf, type Cell, type Clock } from './gaps.js';
+import { reportOf, type Cell, type Clock } from './gap-report.js';
 import { INTERFACES, offeredNames, type InterfaceName, type Programs } from './interfaces.js';
 import { measure, type Cost, type Stage } from './measure.js';
 import { RECIPE_FEATURES } from './recipe-features.js';

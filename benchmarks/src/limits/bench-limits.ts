@@ -6,7 +6,7 @@ import { serverCpuMs, withCluster } from '../bench-cluster.js';
 import { builtSdk } from '../locks/built-sdk.js';
 import { Cleanup } from '../locks/cleanup.js';
 import { takePeakMiB } from '../memory/peak-memory.js';
-import { policyWith } from '../policy-with.js';
+import { policyWith } from '../benchmark-policy.js';
 import { SteadyWrites } from '../steady-writes.js';
 import { LOADS, type LoadName, type Scene } from './loads.js';
 

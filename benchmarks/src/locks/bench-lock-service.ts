@@ -6,7 +6,7 @@ import { Cluster } from '../compare/systems/cluster.js';
 import { etcdServers } from '../compare/systems/etcd.js';
 import type { ServerKind } from '../compare/systems/system.js';
 import { zklServers } from '../compare/systems/zkl.js';
-import { inTurns, medianRatio } from '../in-turns.js';
+import { inTurns, medianRatio } from '../alternating-rounds.js';
 import { median } from '../latencies.js';
 import { Cleanup } from './cleanup.js';
 

@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { startVersion, withCluster } from '../bench-cluster.js';
-import { inTurns } from '../in-turns.js';
+import { inTurns } from '../alternating-rounds.js';
 import { median } from '../latencies.js';
 import { builtSdk } from './built-sdk.js';
 import { Cleanup } from './cleanup.js';

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { inTurns } from '../in-turns.js';
+import { inTurns } from '../alternating-rounds.js';
 import { median } from '../latencies.js';
 import { INSTANCES, PERMITS, type Contestant } from './contestant.js';
 import { runLockLoad } from './lock-load.js';

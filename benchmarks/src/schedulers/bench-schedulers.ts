@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { buildFile, buildProgram } from '../../../tests/build/build-program.js';
 import { makeBuildDirectory } from '../../../tests/build/reaper.js';
 import { Lane, type Trial } from './lane.js';
-import { SCENES, type Scene } from './scenes.js';
+import { SCENES, type Scene } from './fault-scenes.js';
 import { findSystems, SYSTEM_IDS, type System } from './systems.js';
 import { tableOf, type Result } from './table.js';
 

@@ -6,7 +6,7 @@ import { CLIENTS_BASE } from '../locks/npm-clients.js';
 import type { Job } from './instance/protocol.js';
 import { planJobs } from './jobs.js';
 import { hasFinished, type Observation } from './outcome.js';
-import type { Scene } from './scenes.js';
+import type { Scene } from './fault-scenes.js';
 import { Service } from './service.js';
 import type { Store, System } from './systems.js';
 

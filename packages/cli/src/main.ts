@@ -6,17 +6,17 @@
 
 import { statSync } from 'node:fs';
 import manifest from '../package.json' with { type: 'json' };
-import { ACCESS_FILES } from './framework/access.js';
+import { ACCESS_FILES } from './framework/credentials.js';
 import { ensureInitProcess } from './child-process/init-process.js';
-import { commandTable } from './commands/table.js';
+import { commandTable } from './commands/command-table.js';
 import { Connection } from './framework/context.js';
-import { Interruptions } from './framework/interruptions.js';
-import { parseInvocation } from './framework/program.js';
-import { toSettings } from './framework/settings.js';
-import { answerRequest } from './completion/answer-request.js';
+import { Interruptions } from './framework/termination-signals.js';
+import { parseInvocation } from './framework/arguments/parse-invocation.js';
+import { toSettings } from './framework/arguments/resolve-settings.js';
+import { answerRequest } from './completion/handle-request.js';
 import { COMPLETE_COMMAND } from './completion/scripts.js';
 import { checkArguments } from './input/check-arguments.js';
-import { requireDashes } from './framework/dropped-dashes.js';
+import { requireDashes } from './framework/arguments/dropped-dashes.js';
 import { EXIT_INTERRUPTED, EXIT_OK, EXIT_UNKNOWN } from './output/explain-error.js';
 import { Output } from './output/output.js';
 import { wantsColors } from './output/style.js';

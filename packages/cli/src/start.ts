@@ -1,10 +1,10 @@
 import { pasteable } from '@zkl/server/internal/launch';
-import { ClusterError } from './cluster/errors.js';
-import { CLUSTER_FOLDER, readClusterFile } from './cluster/cluster-file.js';
-import { CLUSTER_SIZE_MAX } from './cluster/cluster-size.js';
-import { rememberedHint } from './cluster/config-file.js';
-import type { ProcessCluster } from './cluster/process-cluster.js';
-import { openProcessCluster, startProcessCluster } from './cluster/start-process-cluster.js';
+import { ClusterError } from './local-cluster/errors.js';
+import { CLUSTER_FOLDER, readClusterFile } from './local-cluster/state/cluster-file.js';
+import { CLUSTER_SIZE_MAX } from './local-cluster/cluster-size.js';
+import { rememberedHint } from './local-cluster/config/config-file.js';
+import type { ProcessCluster } from './local-cluster/process-cluster.js';
+import { openProcessCluster, startProcessCluster } from './local-cluster/start-process-cluster.js';
 import { consoleHint } from './commands/cluster/console-command.js';
 import { Connection } from './framework/context.js';
 import { rowOf } from './commands/cluster/cluster-commands.js';
@@ -15,7 +15,7 @@ import { EXIT_OK, explainError, formatExplanation, UsageError } from './output/e
 import { columnsOf, Output } from './output/output.js';
 import { createStyle, wantsColors } from './output/style.js';
 import { fitLines } from './output/wrap.js';
-import { integerIn } from './framework/option-parsers.js';
+import { integerIn } from './framework/arguments/option-parsers.js';
 
 /** The first of a few easily remembered ports. If they are taken, free ports are used instead. */
 const PORT_BASE = 7001;

@@ -4,5 +4,5 @@
  * event loop.
  */
 export { findCycles, withoutStandbys } from './inspect/deadlocks.js';
-export { readJob } from './recipes/schedule/job-znodes.js';
-export { statusOf } from './recipes/schedule/status.js';
+export { readJob } from './recipes/schedule/record/job-znodes.js';
+export { statusOf } from './recipes/schedule/admin/job-status.js';

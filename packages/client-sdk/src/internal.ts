@@ -6,14 +6,14 @@ export { checkAdapter } from './check-adapter.js';
 export { CLIENT_INTERCEPTOR, type ClientInterceptor } from './client-interceptor.js';
 export type { ClientObserver } from './engine/shared/client-observer.js';
 export { Operation, type ObservedOperation } from './engine/shared/operation.js';
-export { PATIENTLY } from './recipes/internal/own-znode.js';
+export { PATIENTLY } from './recipes/internal/ownership/own-znode.js';
 export { REVEAL, type Revealing } from './client/internals.js';
-export { RELEASED } from './recipes/internal/holding.js';
-export { failAs } from './recipes/internal/error-of-call.js';
-export { handOver, takeOver } from './recipes/internal/hand-over.js';
-export { INTERNAL_CALL } from './base/internal-call.js';
-export { errorText, loggableError, redactText } from './base/error-text.js';
-export { programOf } from './base/redact-commands.js';
+export { RELEASED } from './recipes/internal/ownership/holding.js';
+export { failAs } from './recipes/internal/reword-error.js';
+export { handOver, takeOver } from './recipes/internal/handover.js';
+export { INTERNAL_CALL } from './base/call-markers/internal-call.js';
+export { errorText, loggableError, redactText } from './base/redaction/error-text.js';
+export { programOf } from './base/redaction/redact-commands.js';
 export { Drain } from './engine/work/drain.js';
 export { deferredCloseOf, diagnosticsOf, drainOf } from './recipes/internal/internals-of.js';
 export { clientVariable, parseEndpoints } from './environment.js';
@@ -35,25 +35,32 @@ export {
   RUNNERS,
   RUNNERS_DATA,
   SCHEDULES_PATH,
-} from './recipes/schedule/job-znodes.js';
-export { isRecipeParent, LAYOUTS } from './recipes/layouts/table.js';
-export { REWIND } from './recipes/internal/layout.js';
-export type { Attribution, ChangeContext, KeepLatest, Policy, Value, ZnodeChange } from './recipes/internal/layout.js';
-export { IMPLICIT_CONTAINER } from './base/implicit-container.js';
-export { holdsAssignment } from './recipes/partitions/layout.js';
-export { isQueueItem } from './recipes/queue/layout.js';
-export { isDoubtfulToken } from './recipes/fencing/layout.js';
-export { isBareContainer } from './recipes/leader-election/layout.js';
+} from './recipes/schedule/record/job-znodes.js';
+export { isRecipeParent, LAYOUTS } from './recipes/layouts/all-layouts.js';
+export { REWIND } from './recipes/internal/znode-layout.js';
+export type {
+  Attribution,
+  ChangeContext,
+  KeepLatest,
+  Policy,
+  Value,
+  ZnodeChange,
+} from './recipes/internal/znode-layout.js';
+export { IMPLICIT_CONTAINER } from './base/call-markers/implicit-container.js';
+export { holdsAssignment } from './recipes/partitions/znode-layout.js';
+export { isQueueItem } from './recipes/queue/znode-layout.js';
+export { isDoubtfulToken } from './recipes/fencing/znode-layout.js';
+export { isBareContainer } from './recipes/leader-election/znode-layout.js';
 export { listChanges, type ChangeListing, type PastChange } from './inspect/list-changes.js';
 export { listJobs } from './inspect/list-jobs.js';
 export { PREVIEW_COUNT_MAX } from './recipes/schedule/preview.js';
-export { settingsOf } from './recipes/schedule/settings.js';
-export { statusOf } from './recipes/schedule/status.js';
+export { settingsOf } from './recipes/schedule/job-settings.js';
+export { statusOf } from './recipes/schedule/admin/job-status.js';
 export { conflictNote } from './inspect/conflict-note.js';
 export { acquireOrUndo } from './recipes/internal/acquire-or-undo.js';
-export { Schedules } from './recipes/schedule/schedules.js';
-export { partsOf } from './transport/errors/parts-of.js';
+export { Schedules } from './recipes/schedule/admin/schedules.js';
+export { partsOf } from './transport/errors/error-parts.js';
 export { checkArguments, checkSetupArguments, setupProblem } from './base/options/call-arguments.js';
-export { shellWord } from './inspect/shell-word.js';
+export { shellWord } from './inspect/shell-quote.js';
 export { majorityOf, witnessOfLeader } from './inspect/problems/quorum.js';
 export { VALUE_BYTES_LIMIT_MAX } from '@zkl/wire';

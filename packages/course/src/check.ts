@@ -5,7 +5,7 @@ import { bundle } from '../../../tools/lab/bundle.js';
 import type * as Graders from './graders/all.js';
 import type { Objection } from './graders/trial.js';
 import { BadSolution, placeOf, pointAt, type Solution } from './solution.js';
-import { buildWith } from './splice.js';
+import { buildWith } from './splice-student-code.js';
 import { withTimeout } from './with-timeout.js';
 
 export interface Verdict {

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { demonstrationOf, MISTAKES } from '../../lab/src/words/mistakes.js';
+import { demonstrationOf, MISTAKES } from '../../lab/src/texts/bug-descriptions.js';
 import { runSeed } from '../../simulator/src/core-entry.js';
-import { referenceOf } from './answers.js';
+import { referenceOf } from './sample-answers.js';
 import { GraderBundle } from './check.js';
 import { EXERCISES } from './exercises.js';
 import { WITNESSES } from './graders/checker.js';
-import { gradeLink } from './graders/link.js';
+import { gradeLink } from './graders/lab-link.js';
 import type { Solution } from './solution.js';
-import { codeToBreak } from './work-folder.js';
+import { codeToBreak } from './work-directory.js';
 
 async function failureOf(solution: Solution, from: string, to: string, options = {}): Promise<string | undefined> {
   const edited = { ...solution, path: 'mine.ts', code: solution.code.replace(from, to) };

@@ -1,9 +1,9 @@
 // @module-tag slow
 /** Fails when a change to zkl's sources breaks a cut, an adapter or a scene. */
 import { beforeAll, expect, it } from 'vitest';
-import { referenceOf } from './answers.js';
+import { referenceOf } from './sample-answers.js';
 import { GraderBundle } from './check.js';
-import { applyCut } from './cuts.js';
+import { applyCut } from './source-cuts.js';
 import { EXERCISES } from './exercises.js';
 
 let bundle: GraderBundle;
@@ -20,5 +20,5 @@ it.each(EXERCISES)(
 
 it.each(['b; c;', 'a; a; b;', 'a; c;'])('a cut from a to b says what to do about the source "%s"', (source) => {
   const cut = { path: 'x.ts', from: 'a', to: 'b', put: '' };
-  expect(() => applyCut(source, cut, 'adapter')).toThrow(/x\.ts.*update packages\/course\/src\/cuts\.ts/);
+  expect(() => applyCut(source, cut, 'adapter')).toThrow(/x\.ts.*update packages\/course\/src\/source-cuts\.ts/);
 });

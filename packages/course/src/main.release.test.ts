@@ -6,9 +6,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ROOT } from '../../../tools/lab/bundle.js';
-import { referenceOf } from './answers.js';
+import { referenceOf } from './sample-answers.js';
 import { EXERCISES, type Exercise } from './exercises.js';
-import { WorkFolder } from './work-folder.js';
+import { WorkFolder } from './work-directory.js';
 
 const TIMEOUT = { timeout: 180_000 };
 

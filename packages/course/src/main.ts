@@ -1,13 +1,13 @@
 /** `npm run course`: starts exercises, grades them, and runs them. A failed check exits with 1. */
 import { existsSync } from 'node:fs';
 import { Command, InvalidArgumentError } from 'commander';
-import { CLUSTER_SIZE_MAX } from '../../cli/src/cluster/cluster-size.js';
+import { CLUSTER_SIZE_MAX } from '../../cli/src/local-cluster/cluster-size.js';
 import { GraderBundle, type Verdict } from './check.js';
-import { CUTS } from './cuts.js';
+import { CUTS } from './source-cuts.js';
 import { EXERCISES, pageOf, type Exercise } from './exercises.js';
-import { runFinale } from './finale.js';
+import { runFinale } from './run-student-cluster.js';
 import { BadSolution, type Solution } from './solution.js';
-import { codeToBreak, WorkFolder } from './work-folder.js';
+import { codeToBreak, WorkFolder } from './work-directory.js';
 
 const COMMAND = 'npm run course --';
 

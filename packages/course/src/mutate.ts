@@ -3,7 +3,7 @@
  * It fails if the graders accept one that is not listed here as harmless.
  */
 import { mutate } from '../../../tools/mutation/mutants.js';
-import { referenceOf } from './answers.js';
+import { referenceOf } from './sample-answers.js';
 import { GraderBundle } from './check.js';
 import { EXERCISES } from './exercises.js';
 

@@ -45,7 +45,7 @@ export function fewChunks(sources) {
         return STANDALONE.includes(file) ? undefined : { path: file, namespace: 'entry' };
       });
       build.onLoad({ filter: /./, namespace: 'entry' }, ({ path }) => {
-        const reached = WITHOUT_RECIPES.includes(path) ? SHARED : [...SHARED, 'surface.ts'];
+        const reached = WITHOUT_RECIPES.includes(path) ? SHARED : [...SHARED, 'common-exports.ts'];
         const lines = [...reached.map((file) => `import './${file}';`), `export * from './${path}';`];
         return { contents: lines.join('\n'), resolveDir: resolve(sources) };
       });

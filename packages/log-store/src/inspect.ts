@@ -4,7 +4,7 @@ import type { Disk } from './disk/disk.js';
 import { diskError, LogStoreError } from './base/errors.js';
 import type { HardStateRecord } from './directory/hard-state-file.js';
 import { type FolderIdentity, readIdentity } from './directory/identity.js';
-import { LogMap } from './log/log-map.js';
+import { LogMap } from './log/log-index.js';
 import type { ScannedSegment } from './log/log-scan.js';
 import { nodeDisk } from './disk/node-disk.js';
 import type { LogPosition } from './log/segment-file.js';

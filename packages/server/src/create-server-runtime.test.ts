@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, expect, it, vi } from 'vitest';
-import { requireNode } from './base/require-node.js';
+import { requireNode } from './base/process/require-nodejs.js';
 import { createServer } from './create-server.js';
 import { restoreServer } from './restore-server.js';
 

@@ -11,8 +11,8 @@ import { RegisterService } from '@zkl/protocol';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createServer, type CreateServerOptions } from './create-server.js';
 import { deferred } from './base/deferred.js';
-import { ServerError, type ServerErrorCode } from './base/server-error.js';
-import { silentLogger, type LogFields, type Logger } from './base/logger.js';
+import { ServerError, type ServerErrorCode } from './base/errors/server-error.js';
+import { silentLogger, type LogFields, type Logger } from './base/logging/logger.js';
 import { createServerIn } from './testing/index.js';
 import type { ZklServer } from './zkl-server.js';
 

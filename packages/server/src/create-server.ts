@@ -1,14 +1,14 @@
 import { telemetryProblem, type Telemetry } from '@zkl/wire';
-import { ServerError } from './base/server-error.js';
-import { createProcessLogger, silentLogger, type Logger } from './base/logger.js';
+import { ServerError } from './base/errors/server-error.js';
+import { createProcessLogger, silentLogger, type Logger } from './base/logging/logger.js';
 import { ChildServer } from './embedded/child-server.js';
 import { monitorHost } from './embedded/host-monitor.js';
-import { explainToWorker } from './embedded/second-worker.js';
-import { LocalServer } from './local-server.js';
+import { explainToWorker } from './embedded/worker-conflict-hint.js';
+import { LocalServer } from './lifecycle/local-server.js';
 import type { OrHostname, ServerOptionsInput } from './options/define-options.js';
 import { resolveOptions } from './options/resolve-options.js';
 import { ZklServer } from './zkl-server.js';
-import { adaptLogger, type ApplicationLogger } from './base/application-logger.js';
+import { adaptLogger, type ApplicationLogger } from './base/logging/application-logger.js';
 import { checkSetupArguments } from './base/setup-arguments.js';
 
 /** Options of `createServer`. docs/reference/options.md lists them. */

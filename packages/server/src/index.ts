@@ -1,7 +1,7 @@
 export { createServer, type CreateServerOptions } from './create-server.js';
-export type { ApplicationLogger } from './base/application-logger.js';
-export type { EmbeddedClientOptions } from './embedded-clients.js';
-export { EXIT_CODES, ServerError, type ServerErrorCode } from './base/server-error.js';
+export type { ApplicationLogger } from './base/logging/application-logger.js';
+export type { EmbeddedClientOptions } from './embedded/embedded-clients.js';
+export { EXIT_CODES, ServerError, type ServerErrorCode } from './base/errors/server-error.js';
 export {
   createProcessLogger,
   silentLogger,
@@ -9,14 +9,14 @@ export {
   type LogFormat,
   type Logger,
   type LogLevel,
-} from './base/logger.js';
+} from './base/logging/logger.js';
 export type { ServerOptionsInput } from './options/define-options.js';
 export { describeOptions, type OptionDescription } from './options/describe-options.js';
 export { loadOptions, type LoadedOptions, type OptionSources } from './options/load-options.js';
 export { formatAddress, parseAddress, parseMembers, type MemberAddress, type Members } from './options/members.js';
 export { OptionError, type OptionProblem } from './options/option-error.js';
 export { resolveOptions, type ServerOptions } from './options/resolve-options.js';
-export { LeaveError } from './replica/members/leave-cluster.js';
+export { LeaveError } from './replica/leave-cluster.js';
 export { restoreServer, type RestoreServerOptions } from './restore-server.js';
 export type { RestoreReport, RestoreRequest } from './backup/restore/restore-types.js';
 export type { PeerView, ServerStatus } from './api/services/cluster-service.js';

@@ -3,7 +3,7 @@ import { RestoreTarget } from '@zkl/log-store';
 import { nudgeThreadPool } from '@zkl/log-store/internal';
 import { HISTORY_ID_BYTES } from '@zkl/wire';
 import type { CreateServerOptions } from './create-server.js';
-import { hexOf, randomId } from './replica/identity/ids.js';
+import { hexOf, randomId } from './replica/generate-ids.js';
 import { RESTORE_EPOCHS } from './replica/identity/find-mismatch.js';
 import type { OrHostname } from './options/define-options.js';
 import { resolveOptions, type ServerOptions } from './options/resolve-options.js';
@@ -11,7 +11,7 @@ import { zxidToBigint } from './base/zxid-codec.js';
 import { bootstrapRestoredData } from './backup/restore/bootstrap-restored-data.js';
 import { findSource, type FoundSource } from './backup/restore/find-source.js';
 import { OldServers } from './backup/restore/old-servers.js';
-import { parseUntil } from './backup/restore/parse-until.js';
+import { parseUntil } from './backup/restore/parse-restore-point.js';
 import {
   checkMembership,
   checkRequest,
@@ -26,7 +26,7 @@ import { restoreEpoch } from './backup/restore/restore-epoch.js';
 import type { RestoreReport, RestoreRequest } from './backup/restore/restore-types.js';
 import type { Source } from './backup/restore/source.js';
 import { readZooKeeperSource, type ImportRequest } from './backup/restore/zookeeper-source.js';
-import { requireNode } from './base/require-node.js';
+import { requireNode } from './base/process/require-nodejs.js';
 import { checkSetupArguments } from './base/setup-arguments.js';
 
 /** What to restore, and the options that the server will start with. */

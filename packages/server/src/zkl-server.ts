@@ -1,15 +1,15 @@
 import type { Client } from '@zkl/client-sdk';
 import type { ServerStatus } from './api/services/cluster-service.js';
-import type { ApplicationLogger } from './base/application-logger.js';
-import type { Logger } from './base/logger.js';
-import type { ServerError } from './base/server-error.js';
-import { EmbeddedClients, type EmbeddedClientOptions } from './embedded-clients.js';
+import type { ApplicationLogger } from './base/logging/application-logger.js';
+import type { Logger } from './base/logging/logger.js';
+import type { ServerError } from './base/errors/server-error.js';
+import { EmbeddedClients, type EmbeddedClientOptions } from './embedded/embedded-clients.js';
 import type { ServerBackend } from './embedded/server-backend.js';
-import { LocalServer } from './local-server.js';
+import { LocalServer } from './lifecycle/local-server.js';
 import type { MemberAddress } from './options/members.js';
 import type { ServerOptions } from './options/resolve-options.js';
 import type { ResyncOptions } from './replica/resync.js';
-import type { ServerDependencies } from './server-dependencies.js';
+import type { ServerDependencies } from './compose/server-dependencies.js';
 import { checkSetupArguments } from './base/setup-arguments.js';
 
 /** Options of `ZklServer.stop`. */

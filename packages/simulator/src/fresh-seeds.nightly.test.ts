@@ -1,11 +1,11 @@
 import { roundsWithin } from '@zkl/dev-tools/sample';
 import { firstSeed } from '@zkl/dev-tools/seeds';
 import { describe, expect, it } from 'vitest';
-import { CORE_LEVEL } from './core/level.js';
-import { NODE_LEVEL } from './node/level.js';
+import { CORE_LEVEL } from './core/simulation-level.js';
+import { NODE_LEVEL } from './node/simulation-level.js';
 import { describeAgain } from './shared/report.js';
 import { runMany, type RunManyOptions } from './shared/run-many.js';
-import { WORLD_LEVEL } from './world/level.js';
+import { WORLD_LEVEL } from './world/simulation-level.js';
 
 type Range = Pick<RunManyOptions<never>, 'from' | 'seeds' | 'liveness'>;
 

@@ -1,6 +1,6 @@
 /** The entry point for recording and checking histories without the simulator. */
 export { checkHistory, type CheckOptions, type HistoryReport } from './history/check-history.js';
-export { describeRecord } from './history/describe.js';
+export { describeRecord } from './history/describe-record.js';
 export { parseHistory } from './history/json-lines.js';
 export {
   formatZxidNumber,
@@ -20,4 +20,4 @@ export {
   type WatchedChange,
   type WriteCall,
 } from './history/record.js';
-export { UNKNOWN_WRITES_MAX } from './history/replay.js';
+export { UNKNOWN_WRITES_MAX } from './history/replay-on-model.js';

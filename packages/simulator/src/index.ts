@@ -1,4 +1,4 @@
-export { runMany, runSeed, type RunManyOptions, type Totals } from './core/level.js';
+export { runMany, runSeed, type RunManyOptions, type Totals } from './core/simulation-level.js';
 export type { RunOptions, RunResult } from './core/run-seed.js';
 export {
   runManyNodes,
@@ -7,7 +7,7 @@ export {
   type NodeTotals,
   type RunManyNodesOptions,
   type RunNodeOptions,
-} from './node/level.js';
+} from './node/simulation-level.js';
 export {
   runManyWorlds,
   runWorldSeed,
@@ -15,10 +15,10 @@ export {
   type RunWorldOptions,
   type WorldRunResult,
   type WorldTotals,
-} from './world/level.js';
+} from './world/simulation-level.js';
 export { checkHistory, type CheckOptions, type HistoryReport } from './history/check-history.js';
-export { describeRecord } from './history/describe.js';
-export type { HistoryFault, HistoryProperty } from './history/fault.js';
+export { describeRecord } from './history/describe-record.js';
+export type { HistoryFault, HistoryProperty } from './history/violations.js';
 export { formatHistory, parseHistory, parseRecord } from './history/json-lines.js';
 export {
   formatZxidNumber,
@@ -60,5 +60,5 @@ export { PLANTED_BUGS } from './core/planted-bugs.js';
 export type { PlantedBug } from './shared/planted-bug.js';
 export { PLANTED_NODE_BUGS } from './node/planted-bugs.js';
 export { Random } from '@zkl/testing/virtual-time';
-export { drawWorldBounds, type WorldBounds } from './world/bounds.js';
+export { drawWorldBounds, type WorldBounds } from './world/random-limits.js';
 export { Violation } from './shared/violation.js';

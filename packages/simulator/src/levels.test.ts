@@ -1,10 +1,10 @@
 import { firstSeed } from '@zkl/dev-tools/seeds';
 import { expect, it } from 'vitest';
-import { CORE_LEVEL } from './core/level.js';
-import { NODE_LEVEL } from './node/level.js';
+import { CORE_LEVEL } from './core/simulation-level.js';
+import { NODE_LEVEL } from './node/simulation-level.js';
 import { describeAgain } from './shared/report.js';
 import { runSeed } from './shared/run-seed.js';
-import { WORLD_LEVEL } from './world/level.js';
+import { WORLD_LEVEL } from './world/simulation-level.js';
 
 const SHORT_WORLD = { servers: 3, clients: 2, safetyMs: 1_000, finalScenario: 'longWrite' } as const;
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { CORE_LEVEL } from './core/level.js';
-import { WORLD_LEVEL } from './world/level.js';
-import type { LevelName } from './shared/level.js';
+import { CORE_LEVEL } from './core/simulation-level.js';
+import { WORLD_LEVEL } from './world/simulation-level.js';
+import type { LevelName } from './shared/simulation-level.js';
 import { describeAgain } from './shared/report.js';
 import { runMany, type Totals } from './shared/run-many.js';
 import { runSeed } from './shared/run-seed.js';

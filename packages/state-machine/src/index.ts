@@ -21,8 +21,8 @@ export type {
   RegisterAnswer,
   SessionAnswer,
   SoftQuotaExcess,
-} from './reads.js';
-export type { ClusterRules, RecalledRules } from './rules/rules.js';
+} from './read-answers.js';
+export type { ClusterRules, RecalledRules } from './writes/cluster-rules.js';
 export { OtherLimitsError, SnapshotDamagedError } from './snapshot/snapshot-format.js';
 export { TreeBuilder, type ImportedLifetime, type ImportedStat } from './tree-builder.js';
 export { ZnodeStateMachine } from './znode-state-machine.js';

@@ -3,8 +3,8 @@ import { ExactlyOnce } from './exactly-once/exactly-once.js';
 import { type DigestLanes, WordHasher } from './store/hash.js';
 import type { StateLimits } from './limits.js';
 import { highWord, lowWord } from './store/node-fields.js';
-import { Register } from './rules/register.js';
-import { Rules } from './rules/rules.js';
+import { Register } from './writes/register.js';
+import { Rules } from './writes/cluster-rules.js';
 
 /** Distinguishes the hash of the counters from the hashes of other parts of the state. */
 const COUNTERS_TAG = 101;

@@ -12,7 +12,7 @@ import {
 import { assert } from './assert.js';
 import type { State } from './state.js';
 import type { ColumnStore } from './store/column-store.js';
-import { ORIGIN_EXPLICIT } from './store/node-extras.js';
+import { ORIGIN_EXPLICIT } from './store/znode-lifetimes.js';
 import * as f from './store/node-fields.js';
 import { copyBytes } from './store/node-table.js';
 import { secretWord } from './store/session-table.js';

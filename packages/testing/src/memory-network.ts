@@ -1,5 +1,5 @@
 import { AsyncResource } from 'node:async_hooks';
-import { Gate } from './gate.js';
+import { Gate } from './network-gate.js';
 import { MemorySocket } from './memory-socket.js';
 
 /** The owner of one end of a connection: a server id, or 0 or less for a client. */

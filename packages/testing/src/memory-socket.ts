@@ -1,6 +1,6 @@
 import { AsyncResource } from 'node:async_hooks';
 import { Duplex } from 'node:stream';
-import type { Gate } from './gate.js';
+import type { Gate } from './network-gate.js';
 
 /** The local and remote addresses of a socket. */
 export interface SocketEnds {

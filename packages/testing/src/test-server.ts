@@ -4,7 +4,7 @@ import { FileLogStore, MemoryDisk } from '@zkl/log-store';
 import type { CreateServerOptions, ServerStatus, ZklServer } from '@zkl/server';
 import { createServerIn, type OtherListener, type ServerDependencies } from '@zkl/server/testing';
 import { TestClusterError } from './errors.js';
-import { TIMER_MS_MAX } from './gate.js';
+import { TIMER_MS_MAX } from './network-gate.js';
 import type { MemoryNetwork } from './memory-network.js';
 import type { MemorySocket } from './memory-socket.js';
 import { TestClock } from './test-clock.js';

@@ -1,5 +1,5 @@
-export { ByteReader, ByteWriter } from './byte-writer.js';
-export { encodeBytesField, onlyBytesField } from './bytes-field.js';
+export { ByteReader, ByteWriter } from './encoding/byte-writer.js';
+export { encodeBytesField, onlyBytesField } from './encoding/protobuf-bytes-field.js';
 export {
   CALL_GREETING,
   CALL_MAGIC,
@@ -27,10 +27,10 @@ export {
   type CallEnd,
   type CallRefusal,
   type CallStart,
-} from './call-frames.js';
-export { FrameCutter } from './frame-cutter.js';
-export { encodeCommand, isValidWriteId, type CommandTags } from './command-codec.js';
-export { decodeCommand, type DecodedCommand } from './command-decoder.js';
+} from './frames/call-frames.js';
+export { FrameCutter } from './frames/frame-cutter.js';
+export { encodeCommand, isValidWriteId, type CommandTags } from './commands/command-codec.js';
+export { decodeCommand, type DecodedCommand } from './commands/command-decoder.js';
 export {
   createsParents,
   HAS_SESSION,
@@ -67,8 +67,8 @@ export {
   MODE_EPHEMERAL,
   MODE_PERSISTENT,
   MODE_TTL,
-} from './command-layout.js';
-export { CommandReader } from './command-reader.js';
+} from './commands/command-layout.js';
+export { CommandReader } from './commands/command-reader.js';
 export {
   CREATE_MODES,
   isSequential,
@@ -94,7 +94,7 @@ export {
   type TransactionOperation,
   type WriteGuard,
   type WriteId,
-} from './commands.js';
+} from './commands/commands.js';
 export {
   OPERATOR_EQUAL,
   OPERATOR_LESS,
@@ -104,9 +104,9 @@ export {
   TARGET_EXISTS,
   TARGET_MZXID,
   TARGET_VERSION,
-} from './compare-layout.js';
-export { CompareReader } from './compare-reader.js';
-export { Cursor } from './cursor.js';
+} from './commands/compare-layout.js';
+export { CompareReader } from './commands/compare-reader.js';
+export { Cursor } from './encoding/cursor.js';
 export {
   ERROR_CODES,
   ERROR_CODES_EDITION,
@@ -137,8 +137,8 @@ export {
   TTL_MS_MAX,
   VALUE_BYTES_LIMIT_MAX,
 } from './limits.js';
-export { isValidAclEntry, normalizeAcl } from './acl-validation.js';
-export { decodeAcl, encodeAcl, readAuthIds } from './acl-codec.js';
+export { isValidAclEntry, normalizeAcl } from './acl/acl-validation.js';
+export { decodeAcl, encodeAcl, readAuthIds } from './acl/acl-codec.js';
 export {
   aclPermissions,
   isOpenAcl,
@@ -153,8 +153,8 @@ export {
   type Acl,
   type AclEntry,
   type AuthId,
-} from './acl.js';
-export { asCaller, tagOf } from './as-caller.js';
+} from './acl/acl.js';
+export { asCaller, tagOf } from './commands/caller-prefix.js';
 export {
   LEVEL_MAX,
   LEVEL_OF_CALLERS,
@@ -167,8 +167,8 @@ export {
   LEVEL_OF_SEQUENCES,
   LEVEL_OF_RESERVES,
   levelOfKind,
-} from './levels.js';
-export { appendClientWrite, appendEncodedWrite, appendOperation, appendWrite } from './operation-codec.js';
+} from './commands/feature-levels.js';
+export { appendClientWrite, appendEncodedWrite, appendOperation, appendWrite } from './operations/operation-codec.js';
 export {
   CLASS_AWAIT_TURN,
   CLASS_CANCEL_WATCH,
@@ -194,8 +194,8 @@ export {
   WITH_SNAPSHOT,
   REPORT_GAPS_INTERVAL_MS,
   WITH_STAT,
-} from './operation-layout.js';
-export { OperationReader } from './operation-reader.js';
+} from './operations/operation-layout.js';
+export { OperationReader } from './operations/operation-reader.js';
 export type {
   ChangeType,
   ChildAnswer,
@@ -206,17 +206,23 @@ export type {
   StreamOperation,
   WatchOptions,
   WatchScope,
-} from './operations.js';
-export { nameHash, nameHashStep, PathScanner, type Name } from './path-scanner.js';
-export { findPathProblem } from './path-problem.js';
-export { isValidPath } from './paths.js';
-export { checkKeyPair, pemBlocks, pemText, readCertificates, readPrivateKey } from './pem.js';
-export { LOCK_ENTRY_PREFIX } from './replies.js';
-export type { ChildrenReply, RefusedReply, Reply, SingleReply, TurnReply } from './replies.js';
-export { appendEncodedResult, appendReply, decodeReplies, encodeAnswer, encodeMultiReply } from './reply-codec.js';
-export { decodeResult, encodeResult, writeResult } from './result-codec.js';
-export { ResultEncoder } from './result-encoder.js';
-export { packSetResult, SET_RESULT_BYTES, SET_RESULT_WORDS, zxidOfSetResult } from './set-result.js';
+} from './operations/operations.js';
+export { nameHash, nameHashStep, PathScanner, type Name } from './paths/path-scanner.js';
+export { findPathProblem } from './paths/path-problem.js';
+export { isValidPath } from './paths/paths.js';
+export { checkKeyPair, pemBlocks, pemText, readCertificates, readPrivateKey } from './options/pem.js';
+export { LOCK_ENTRY_PREFIX } from './replies/replies.js';
+export type { ChildrenReply, RefusedReply, Reply, SingleReply, TurnReply } from './replies/replies.js';
+export {
+  appendEncodedResult,
+  appendReply,
+  decodeReplies,
+  encodeAnswer,
+  encodeMultiReply,
+} from './replies/reply-codec.js';
+export { decodeResult, encodeResult, writeResult } from './replies/result-codec.js';
+export { ResultEncoder } from './replies/result-encoder.js';
+export { packSetResult, SET_RESULT_BYTES, SET_RESULT_WORDS, zxidOfSetResult } from './replies/pack-set-result.js';
 export type {
   CreatedResult,
   DeletedResult,
@@ -227,7 +233,7 @@ export type {
   Result,
   SetResult,
   TransactionResult,
-} from './results.js';
+} from './replies/results.js';
 export {
   KIND_NAME_HISTORY,
   KIND_PLAN_LEVEL,
@@ -238,7 +244,7 @@ export {
   LEVEL_PLANS,
   type LevelPlan,
   type RuleCommand,
-} from './rule-commands.js';
+} from './commands/cluster-commands.js';
 export { compareZxids, ZXID_ZERO, type SessionId, type Stat, type Zxid } from './stat.js';
-export { countCodePoints, readUtf8, utf8Length, writeUtf8 } from './utf8.js';
-export * from './telemetry.js';
+export { countCodePoints, readUtf8, utf8Length, writeUtf8 } from './encoding/utf8.js';
+export * from './options/telemetry.js';

@@ -1,10 +1,10 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { ByteWriter } from './byte-writer.js';
-import { encodeCommand } from './command-codec.js';
-import { decodeCommand, type DecodedCommand } from './command-decoder.js';
-import type { Reply } from './replies.js';
-import { appendReply, decodeReplies } from './reply-codec.js';
+import { ByteWriter } from './encoding/byte-writer.js';
+import { encodeCommand } from './commands/command-codec.js';
+import { decodeCommand, type DecodedCommand } from './commands/command-decoder.js';
+import type { Reply } from './replies/replies.js';
+import { appendReply, decodeReplies } from './replies/reply-codec.js';
 
 const releases = new URL('../testdata/releases/', import.meta.url);
 

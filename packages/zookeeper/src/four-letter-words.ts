@@ -1,6 +1,6 @@
 // ZooKeeper's four-letter words. Monitoring tools parse these texts, so they follow ZooKeeper's.
 import type { Zxid } from '@zkl/wire';
-import type { HostStatus } from './host.js';
+import type { HostStatus } from './host-interface.js';
 import type { Counters } from './stats.js';
 
 /** The words that are served. */

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { SIGNATURES } from './front-end.js';
-import type { HostStatus } from './host.js';
+import type { HostStatus } from './host-interface.js';
 import { MemoryHost, requests as r } from './testing/index.js';
 
 const STATUS: HostStatus = {

@@ -1,9 +1,9 @@
 import { ByteWriter } from '@zkl/wire';
 import { Connection } from './connection/connection.js';
-import { Overtakes } from './connection/overtakes.js';
+import { Overtakes } from './connection/overtake-limit.js';
 import type { SharedState } from './connection/shared-state.js';
 import { wordResponse, WORDS, type Word } from './four-letter-words.js';
-import type { ClientSocket, Host } from './host.js';
+import type { ClientSocket, Host } from './host-interface.js';
 import { DEFAULT_FRONT_END_LIMITS, type FrontEndLimits } from './limits.js';
 import { Counters, type FrontEndStats } from './stats.js';
 import { ThrottledLog } from './throttled-log.js';

@@ -1,4 +1,4 @@
-export type { ConnectRequest, Host, HostStatus, Link, LinkEvents, LinkQuery } from './host.js';
+export type { ConnectRequest, Host, HostStatus, Link, LinkEvents, LinkQuery } from './host-interface.js';
 export { GLOBAL_RUNTIME } from './runtime.js';
 export { FrontEnd } from './front-end.js';
 export { DEFAULT_FRONT_END_LIMITS, type FrontEndLimits } from './limits.js';

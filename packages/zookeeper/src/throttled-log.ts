@@ -1,4 +1,4 @@
-import type { HostLogger } from './host.js';
+import type { HostLogger } from './host-interface.js';
 import type { Runtime } from './runtime.js';
 
 const INTERVAL_MS = 60_000;

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { type Client, isZklError, type Session } from '@zkl/client-sdk';
 import { expect } from 'vitest';
 import { Random } from '../../robustness/workload/random.js';
-import type { Hooks, Site } from '../transfer-site.js';
+import type { Hooks, Site } from '../transfer/transfer-site.js';
 import { childrenOf, foreignQueue, PLAIN, USES } from './recipe-uses.js';
 import { expectReverted, Service } from './service.js';
 

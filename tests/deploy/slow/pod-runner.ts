@@ -2,7 +2,7 @@ import { appendFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { IConfigMap, IPersistentVolumeClaim, IPod, ISecret, IService } from 'kubernetes-models/v1';
-import type { NameServer } from '../../sdk/name-server.js';
+import type { NameServer } from '../../sdk/cluster/name-server.js';
 import { MissingInput, type Namespace } from '../pod-inputs.js';
 import { Pods, type Pod, type PodsOptions } from '../pods.js';
 import { report } from '../support.js';

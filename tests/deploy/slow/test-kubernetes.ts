@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { NameServer } from '../../sdk/name-server.js';
+import { NameServer } from '../../sdk/cluster/name-server.js';
 import { temporaryDirectory, type Cleanup } from '../../support/cleanup.js';
 import { BRIDGE_ADDRESS, createNetwork, type Network } from '../network.js';
 import type { Data } from '../pod-inputs.js';

@@ -10,14 +10,14 @@ import {
   type TransactionOperation,
 } from '@zkl/wire';
 import fc from 'fast-check';
-import { explain } from '../../../packages/server/src/security/auth/explain.js';
-import { identify } from '../../../packages/server/src/security/auth/identify.js';
+import { explain } from '../../../packages/server/src/security/auth/explain-policy.js';
+import { identify } from '../../../packages/server/src/security/auth/identify-caller.js';
 import { parseKeySet } from '../../../packages/server/src/security/auth/key-set.js';
 import { missingRightForCommand } from '../../../packages/server/src/security/auth/missing-rights.js';
 import { parsePolicy } from '../../../packages/server/src/security/auth/parse-policy.js';
-import { SignedTokens } from '../../../packages/server/src/security/auth/signed-tokens.js';
-import { bearerOf, looksSigned, readToken } from '../../../packages/server/src/security/auth/tokens.js';
-import { formatLease, parseLease, secretOf } from '../../../packages/server/src/coordination/lock/lease.js';
+import { SignedTokens } from '../../../packages/server/src/security/auth/jwt-verifier.js';
+import { bearerOf, looksSigned, readToken } from '../../../packages/server/src/security/auth/bearer-tokens.js';
+import { formatLease, parseLease, secretOf } from '../../../packages/server/src/coordination/lock-service/lease.js';
 import { bytesOfText, codeOf, must, textOf, type FuzzTarget } from '../engine/target.js';
 
 const inAuth = (...files: string[]): string[] => files.map((file) => `packages/server/src/security/auth/${file}.ts`);
@@ -82,7 +82,7 @@ const keySet: FuzzTarget = {
 
 const bearer: FuzzTarget = {
   name: 'server-bearer',
-  covers: inAuth('tokens', 'signed-tokens'),
+  covers: inAuth('bearer-tokens', 'jwt-verifier'),
   valid: fc.constantFrom('Bearer sesame', `bearer  ${JWT}`, 'Basic sesame').map(bytesOfText),
   timeMsMax: 1_000,
   run: async (input) => {
@@ -148,7 +148,7 @@ const rights: FuzzTarget = {
 
 const lease: FuzzTarget = {
   name: 'server-lease',
-  covers: ['packages/server/src/coordination/lock/lease.ts'],
+  covers: ['packages/server/src/coordination/lock-service/lease.ts'],
   valid: fc
     .record({ epoch: fc.nat(), counter: fc.nat() })
     .map((session) => bytesOfText(formatLease({ session, secret: secretOf('/a', String(session.counter)) }))),

@@ -4,10 +4,10 @@ import { BackupError } from '@zkl/server/backup';
 import fc from 'fast-check';
 import { decodeBackup } from '../../../packages/server/src/backup/backup-file.js';
 import { FRAME, FrameWriter } from '../../../packages/server/src/backup/frames.js';
-import { beginLog } from '../../../packages/server/src/backup/heads.js';
+import { beginLog } from '../../../packages/server/src/backup/headers.js';
 import { decodeLog } from '../../../packages/server/src/backup/log-file.js';
 import { framesOf, recorded } from '../../../packages/server/src/testing/test-frames.js';
-import { parseUntil } from '../../../packages/server/src/backup/restore/parse-until.js';
+import { parseUntil } from '../../../packages/server/src/backup/restore/parse-restore-point.js';
 import { bytesOfText, codeOf, must, textOf, type FuzzTarget } from '../engine/target.js';
 
 const [BACKUP, LOG] = [recorded('zklb'), recorded('zklw')];
@@ -28,7 +28,7 @@ function seal(input: Uint8Array): Uint8Array {
 function target(name: string, file: string, valid: Buffer, read: (input: Uint8Array) => Promise<void>): FuzzTarget {
   return {
     name,
-    covers: ['frames', 'heads', 'records', file].map((one) => `packages/server/src/backup/${one}.ts`),
+    covers: ['frames', 'headers', 'records', file].map((one) => `packages/server/src/backup/${one}.ts`),
     valid: fc.constant(new Uint8Array(valid)),
     seal,
     runs: 300,
@@ -45,9 +45,9 @@ const NOW_MS = Date.UTC(2026, 5, 1);
 const until: FuzzTarget = {
   name: 'restore-until',
   covers: [
-    'packages/server/src/backup/restore/parse-until.ts',
-    'packages/server/src/base/pasted-moment.ts',
-    'packages/server/src/base/pasted-time.ts',
+    'packages/server/src/backup/restore/parse-restore-point.ts',
+    'packages/server/src/base/command-line/parse-zxid-or-time.ts',
+    'packages/server/src/base/command-line/parse-time.ts',
   ],
   valid: fc
     .constantFrom(

@@ -3,17 +3,17 @@ import { create, toBinary } from '@bufbuild/protobuf';
 import { AttachResponseSchema, ErrorDetailSchema, Outcome } from '@zkl/protocol';
 import { appendReply, ByteWriter, FrameCutter } from '@zkl/wire';
 import fc from 'fast-check';
-import { GarbledReply } from '../../../packages/client-sdk/src/engine/cluster/question.js';
+import { GarbledReply } from '../../../packages/client-sdk/src/engine/cluster/unary-request.js';
 import type { StreamingChannel, StreamListener } from '../../../packages/client-sdk/src/transport/channel/channel.js';
 import { parseErrorBody } from '../../../packages/client-sdk/src/transport/channel/connect-protocol.js';
 import { readGrpcStatus } from '../../../packages/client-sdk/src/transport/http2/grpc-status.js';
 import { decodeText } from '../../../packages/client-sdk/src/engine/codec/data.js';
 import { encodeEdit, jsonCodec } from '../../../packages/client-sdk/src/client/typed-znode/codec.js';
-import { AttachStream } from '../../../packages/client-sdk/src/engine/stream/attach-stream.js';
-import { ExchangeStream } from '../../../packages/client-sdk/src/engine/stream/exchange-stream.js';
+import { AttachStream } from '../../../packages/client-sdk/src/engine/stream/connection/attach-stream.js';
+import { ExchangeStream } from '../../../packages/client-sdk/src/engine/stream/connection/exchange-stream.js';
 import { STREAMING } from '../../../packages/client-sdk/src/engine/streaming.js';
-import type { SessionStreamListener } from '../../../packages/client-sdk/src/engine/stream/session-stream.js';
-import { SharedBatch } from '../../../packages/client-sdk/src/engine/stream/shared-batch.js';
+import type { SessionStreamListener } from '../../../packages/client-sdk/src/engine/stream/connection/session-stream.js';
+import { SharedBatch } from '../../../packages/client-sdk/src/engine/stream/watches/shared-batch.js';
 import { WatchBatches } from '../../../packages/client-sdk/src/client/watch/watch-batches.js';
 import { result } from '../../../packages/wire/src/testing/arbitraries.js';
 import { Random } from '../engine/random.js';
@@ -78,7 +78,7 @@ function envelope(payload: Uint8Array, flags = 0): Buffer {
 
 const frames: FuzzTarget = {
   name: 'client-frames',
-  covers: ['packages/wire/src/frame-cutter.ts'],
+  covers: ['packages/wire/src/frames/frame-cutter.ts'],
   valid: fc
     .array(fc.uint8Array({ maxLength: 300 }), { maxLength: 5 })
     .map((list) => new Uint8Array(Buffer.concat(list.map((one) => envelope(one))))),
@@ -196,7 +196,7 @@ function runStream(input: Uint8Array, script: Script, open: (listener: SessionSt
 const attached: FuzzTarget = {
   name: 'client-session-stream',
   covers: [
-    'packages/client-sdk/src/engine/stream/attach-stream.ts',
+    'packages/client-sdk/src/engine/stream/connection/attach-stream.ts',
     'packages/client-sdk/src/client/watch/watch-batches.ts',
     'packages/client-sdk/src/engine/codec/wire-stat.ts',
   ],
@@ -209,7 +209,7 @@ const attached: FuzzTarget = {
 
 const exchanged: FuzzTarget = {
   name: 'client-exchange-stream',
-  covers: ['packages/client-sdk/src/engine/stream/exchange-stream.ts'],
+  covers: ['packages/client-sdk/src/engine/stream/connection/exchange-stream.ts'],
   valid: streamed,
   run: (input) => {
     const script = new Script();

@@ -250,7 +250,7 @@ const grpc: FuzzTarget = {
   name: 'endpoint-grpc',
   covers: [
     'packages/server/src/api/rpc/request-limits.ts',
-    'packages/server/src/api/grpc/plain-grpc.ts',
+    'packages/server/src/api/grpc/grpc-fast-path.ts',
     'packages/server/src/api/grpc/grpc-body.ts',
   ],
   valid: framed,

@@ -29,7 +29,7 @@ const memberList: FuzzTarget = {
 
 const snapshotPrefix: FuzzTarget = {
   name: 'snapshot-prefix',
-  covers: ['packages/consensus/src/node/snapshot-prefix.ts'],
+  covers: ['packages/consensus/src/node/snapshot/snapshot-prefix.ts'],
   valid: fc
     .tuple(logged, fc.uint8Array({ maxLength: 40 }))
     .map(([list, state]) => new Uint8Array(Buffer.concat([encodeSnapshotPrefix(list), state]))),

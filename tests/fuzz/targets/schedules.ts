@@ -1,8 +1,8 @@
 import { isZklError } from '@zkl/client-sdk';
 import fc from 'fast-check';
-import { parseRecord } from '../../../packages/client-sdk/src/recipes/schedule/job-record.js';
-import type { JobZnodes } from '../../../packages/client-sdk/src/recipes/schedule/job-znodes.js';
-import { statusOf } from '../../../packages/client-sdk/src/recipes/schedule/status.js';
+import { parseRecord } from '../../../packages/client-sdk/src/recipes/schedule/record/job-record.js';
+import type { JobZnodes } from '../../../packages/client-sdk/src/recipes/schedule/record/job-znodes.js';
+import { statusOf } from '../../../packages/client-sdk/src/recipes/schedule/admin/job-status.js';
 import { bytesOfText, must, textOf, type FuzzTarget } from '../engine/target.js';
 
 const time = fc.integer({ min: 0, max: 2 ** 42 });
@@ -15,7 +15,7 @@ const run = fc.record({
 
 const records: FuzzTarget = {
   name: 'job-records',
-  covers: ['packages/client-sdk/src/recipes/schedule/job-record.ts'],
+  covers: ['packages/client-sdk/src/recipes/schedule/record/job-record.ts'],
   valid: fc
     .record({ nextAt: time, plannedAt: time, current: run, runs: fc.array(run, { maxLength: 3 }) })
     .map((fields) => bytesOfText(JSON.stringify({ format: 1, cron: '0 3 * * *', timeZone: 'UTC', ...fields }))),

@@ -152,11 +152,11 @@ function resultsOf(machine: ZnodeStateMachine, block: ReturnType<typeof blockOf>
 const apply: FuzzTarget = {
   name: 'state-apply',
   covers: [
-    'rules/write-applier',
-    'rules/transaction-applier',
-    'rules/session-applier',
-    'rules/work-estimator',
-    'rules/rules',
+    'writes/write-applier',
+    'writes/transaction-applier',
+    'writes/session-applier',
+    'writes/work-estimator',
+    'writes/cluster-rules',
     'exactly-once/exactly-once',
   ].map((file) => `packages/state-machine/src/${file}.ts`),
   valid: writes,

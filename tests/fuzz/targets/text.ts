@@ -5,14 +5,14 @@ import { Readable } from 'node:stream';
 import { isZklError, ZklError } from '@zkl/client-sdk';
 import { isValidPath } from '@zkl/wire';
 import fc from 'fast-check';
-import { CLUSTER_FILE, readClusterFile } from '../../../packages/cli/src/cluster/cluster-file.js';
-import { ClusterError } from '../../../packages/cli/src/cluster/errors.js';
-import { parseLinuxStat } from '../../../packages/cli/src/cluster/process-identity.js';
-import { parseLogLine } from '../../../packages/cli/src/cluster/server-log.js';
-import * as parsers from '../../../packages/cli/src/framework/option-parsers.js';
-import { parseInvocation } from '../../../packages/cli/src/framework/program.js';
-import { commandTable } from '../../../packages/cli/src/commands/table.js';
-import { readArguments, readLines } from '../../../packages/cli/src/framework/transaction-text.js';
+import { CLUSTER_FILE, readClusterFile } from '../../../packages/cli/src/local-cluster/state/cluster-file.js';
+import { ClusterError } from '../../../packages/cli/src/local-cluster/errors.js';
+import { parseLinuxStat } from '../../../packages/cli/src/local-cluster/process/process-identity.js';
+import { parseLogLine } from '../../../packages/cli/src/local-cluster/process/server-log.js';
+import * as parsers from '../../../packages/cli/src/framework/arguments/option-parsers.js';
+import { parseInvocation } from '../../../packages/cli/src/framework/arguments/parse-invocation.js';
+import { commandTable } from '../../../packages/cli/src/commands/command-table.js';
+import { readArguments, readLines } from '../../../packages/cli/src/framework/transaction/parse-transaction.js';
 import { roleOf } from '../../../packages/cli/src/completion/word-role.js';
 import { UsageError } from '../../../packages/cli/src/output/explain-error.js';
 import { loadHistory } from '../../../packages/cli/src/shell/history-file.js';
@@ -122,7 +122,7 @@ function load(file: string | undefined, environment: Record<string, string>): st
 const optionsFile: FuzzTarget = {
   name: 'server-options-file',
   covers: [
-    'packages/server/src/base/decode-text.ts',
+    'packages/server/src/base/files/decode-text.ts',
     ...['load-options', 'options-file', 'option-text', 'resolve-options', 'define-options'].map(
       (file) => `packages/server/src/options/${file}.ts`,
     ),
@@ -163,9 +163,12 @@ const USAGE = { version: '1.2.3', colors: false } as const;
 
 const commandLine: FuzzTarget = {
   name: 'cli-line',
-  covers: ['framework/program', 'input/split-words', 'framework/option-parsers', 'completion/word-role'].map(
-    (file) => `packages/cli/src/${file}.ts`,
-  ),
+  covers: [
+    'framework/arguments/parse-invocation',
+    'input/split-words',
+    'framework/arguments/option-parsers',
+    'completion/word-role',
+  ].map((file) => `packages/cli/src/${file}.ts`),
   valid: texts(
     'get /a --consistency local',
     "set /a 'x y' --if-version 3",
@@ -211,7 +214,9 @@ const SINK = new Proxy({}, { get: () => () => undefined });
 
 const transaction: FuzzTarget = {
   name: 'cli-transaction',
-  covers: ['framework/transaction-text', 'framework/statement'].map((file) => `packages/cli/src/${file}.ts`),
+  covers: ['framework/transaction/parse-transaction', 'framework/transaction/statement'].map(
+    (file) => `packages/cli/src/${file}.ts`,
+  ),
   valid: texts(
     'create /a x -e\nset /b y --if-version 3\nelse\nget /c',
     'compare version /a = 3\ncheck /a 2',
@@ -243,7 +248,7 @@ const VALUES: readonly ((text: string) => unknown)[] = [
 
 const values: FuzzTarget = {
   name: 'cli-values',
-  covers: ['packages/cli/src/framework/option-parsers.ts'],
+  covers: ['packages/cli/src/framework/arguments/option-parsers.ts'],
   valid: fc
     .tuple(
       fc.nat(VALUES.length - 1),
@@ -262,10 +267,10 @@ const values: FuzzTarget = {
 const files: FuzzTarget = {
   name: 'cli-files',
   covers: [
-    'cluster/cluster-file',
-    'cluster/server-log',
-    'cluster/process-identity',
-    'cluster/cluster-lock',
+    'local-cluster/state/cluster-file',
+    'local-cluster/process/server-log',
+    'local-cluster/process/process-identity',
+    'local-cluster/state/cluster-lock',
     'shell/history-file',
   ].map((file) => `packages/cli/src/${file}.ts`),
   valid: texts(

@@ -4,7 +4,7 @@ import { PassThrough } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { pemBlocks, pemText } from '@zkl/wire';
 import fc from 'fast-check';
-import { factsOf } from '../../../packages/server/src/security/certificates/certificate-facts.js';
+import { factsOf } from '../../../packages/server/src/security/certificates/certificate-info.js';
 import { signCertificate } from '../../../packages/server/src/security/certificates/sign-certificate.js';
 import { whenFirstRecord } from '../../../packages/server/src/security/tls/first-record.js';
 import { bytesOfText, must, type FuzzTarget } from '../engine/target.js';
@@ -21,7 +21,7 @@ const BLANK_DER = new X509Certificate(blank.cert).raw;
 /** Fuzzes the parsing of certificate names, by making the input a certificate's only SAN. */
 const names: FuzzTarget = {
   name: 'certificate-names',
-  covers: ['packages/server/src/security/certificates/certificate-facts.ts'],
+  covers: ['packages/server/src/security/certificates/certificate-info.ts'],
   valid: fc
     .array(fc.constantFrom('zkl:ops', ', URI:', ', DNS:', '"', '\\'))
     .map((parts) => bytesOfText(parts.join(''))),
@@ -58,7 +58,7 @@ const firstRecord: FuzzTarget = {
 
 const pemFile: FuzzTarget = {
   name: 'pem-file',
-  covers: ['packages/wire/src/pem.ts'],
+  covers: ['packages/wire/src/options/pem.ts'],
   valid: fc
     .array(fc.constantFrom(blank.cert, blank.cert.trim(), blank.key, '\r\n', '  ', '[', '# '), { maxLength: 6 })
     .map((parts) => bytesOfText(parts.join(''))),

@@ -79,9 +79,13 @@ const encodedCommand = fc.oneof(
 
 const commands: FuzzTarget = {
   name: 'wire-command',
-  covers: ['command-decoder', 'command-reader', 'compare-reader', 'acl-codec', 'cursor'].map(
-    (file) => `packages/wire/src/${file}.ts`,
-  ),
+  covers: [
+    'commands/command-decoder',
+    'commands/command-reader',
+    'commands/compare-reader',
+    'acl/acl-codec',
+    'encoding/cursor',
+  ].map((file) => `packages/wire/src/${file}.ts`),
   valid: fc.oneof(
     encodedCommand,
     encodedCommand.map((one) => asCaller(Buffer.from('caller'), one)),
@@ -105,7 +109,7 @@ const commands: FuzzTarget = {
 
 const networks: FuzzTarget = {
   name: 'wire-ip-network',
-  covers: ['packages/wire/src/ip-network.ts'],
+  covers: ['packages/wire/src/acl/ip-network.ts'],
   valid: fc
     .tuple(fc.oneof(fc.ipV4(), fc.ipV6()), fc.constantFrom('', '/0', '/24', '/100'))
     .map((parts) => bytesOfText(parts.join(''))),
@@ -128,7 +132,9 @@ const networks: FuzzTarget = {
 
 const results: FuzzTarget = {
   name: 'wire-result',
-  covers: ['result-codec', 'stat-codec', 'byte-writer'].map((file) => `packages/wire/src/${file}.ts`),
+  covers: ['replies/result-codec', 'encoding/stat-codec', 'encoding/byte-writer'].map(
+    (file) => `packages/wire/src/${file}.ts`,
+  ),
   valid: result.map(encodeResult),
   run: (input) => {
     const decoded = decodeResult(input);
@@ -200,7 +206,7 @@ function encodeReplies(replies: readonly Reply[]): Uint8Array {
 
 const replies: FuzzTarget = {
   name: 'wire-replies',
-  covers: ['packages/wire/src/reply-codec.ts'],
+  covers: ['packages/wire/src/replies/reply-codec.ts'],
   valid: fc.array(reply, { maxLength: 5 }).map(encodeReplies),
   run: (input) => {
     const decoded = decodeReplies(input);
@@ -269,7 +275,7 @@ function checkTexts(reader: OperationReader, bytes: number): void {
 
 const streamOperations: FuzzTarget = {
   name: 'wire-operations',
-  covers: ['packages/wire/src/operation-reader.ts'],
+  covers: ['packages/wire/src/operations/operation-reader.ts'],
   valid: operations,
   run: (input) => {
     const reader = new OperationReader();
@@ -294,7 +300,7 @@ const ALLOWED = /^\/$|^(?:\/(?!\.{0,2}(?:\/|$))[^/\p{Cc}\u{d800}-\u{f8ff}\u{fff0
 
 const paths: FuzzTarget = {
   name: 'wire-path',
-  covers: ['path-scanner', 'paths', 'utf8'].map((file) => `packages/wire/src/${file}.ts`),
+  covers: ['paths/path-scanner', 'paths/paths', 'encoding/utf8'].map((file) => `packages/wire/src/${file}.ts`),
   valid: fc
     .oneof(
       path,
@@ -365,7 +371,7 @@ const encodedFrame = fc.oneof(
 
 const callFrames: FuzzTarget = {
   name: 'wire-call-frames',
-  covers: ['packages/wire/src/call-frames.ts'],
+  covers: ['packages/wire/src/frames/call-frames.ts'],
   // The first byte of a fuzz input selects the kind of frame that is decoded.
   valid: encodedFrame.map(([kind, frame]) => new Uint8Array([kind, ...frame.subarray(FRAME_HEAD_BYTES)])),
   run: (input) => {

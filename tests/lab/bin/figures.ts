@@ -11,7 +11,7 @@
  */
 import { execFileSync } from 'node:child_process';
 import { gzipSync } from 'node:zlib';
-import { parseMoment } from '@zkl/lab/run/moment';
+import { parseMoment } from '@zkl/lab/run/moment-link';
 import { Run } from '@zkl/lab/run/run';
 import type { Page } from 'playwright-core';
 import { buildPage } from '../../../tools/lab/build-page.js';

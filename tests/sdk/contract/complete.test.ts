@@ -20,7 +20,9 @@ it('the table has a row for every exported recipe, decorator and adapter', async
   const adapters = readdirSync(at(''))
     .filter((name) => !NOT_ADAPTERS.includes(name) && existsSync(at(`${name}/package.json`)))
     .filter((name) => read(`${name}/package.json`).includes('"@zkl/client-sdk"'));
-  const ofMainEntry = [...read('client-sdk/src/surface.ts').matchAll(/export \{[^}]+\} from '\.\/(recipes\/.+)\.js'/g)];
+  const ofMainEntry = [
+    ...read('client-sdk/src/common-exports.ts').matchAll(/export \{[^}]+\} from '\.\/(recipes\/.+)\.js'/g),
+  ];
   const files = new Set([
     ...entriesOf('client-sdk').filter((file) => file.includes('/recipes/')),
     ...ofMainEntry.map(([, file]) => `client-sdk/src/${file}.ts`),

@@ -5,7 +5,7 @@ import { startTestCluster, type TestCluster } from '@zkl/testing';
 // The import installs the virtual clock.
 import '@zkl/testing/simulation';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { foldersAbove } from '../../../packages/client-sdk/src/recipes/internal/own-znode.js';
+import { foldersAbove } from '../../../packages/client-sdk/src/recipes/internal/ownership/own-znode.js';
 import { withVirtualClock } from './virtual-time.js';
 import { PATH, VALUES_TABLE } from './values-table.js';
 

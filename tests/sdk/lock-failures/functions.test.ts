@@ -1,7 +1,7 @@
 /** The sessions, records and claims of the recipes that run a function. */
 import { claim, Lock, onlyOne, runOnce, withLock, ZklError } from '@zkl/client-sdk';
 import { describe, expect, vi } from 'vitest';
-import { withResolvers } from '../../../packages/client-sdk/src/base/signals/with-resolvers.js';
+import { withResolvers } from '../../../packages/client-sdk/src/base/promises/with-resolvers.js';
 import { internalsOf } from '../../../packages/client-sdk/src/recipes/internal/internals-of.js';
 import { sleep } from '../races/stopped-clock.js';
 import { BUSY, DENIED, entriesBelow, settle, stateOf, useScenes } from './scene.js';

@@ -2,7 +2,7 @@
 import * as zkl from '@zkl/client-sdk';
 import type { Client, Session, Watch } from '@zkl/client-sdk';
 import { describe, expect, vi } from 'vitest';
-import { withResolvers } from '../../../packages/client-sdk/src/base/signals/with-resolvers.js';
+import { withResolvers } from '../../../packages/client-sdk/src/base/promises/with-resolvers.js';
 import { sleep } from '../races/stopped-clock.js';
 import { BUSY, DENIED, entriesBelow, expire, failTransactions, settle, stateOf, useScenes } from './scene.js';
 

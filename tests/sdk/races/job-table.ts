@@ -1,7 +1,7 @@
 /** Races for the record of a scheduled job, between its instances and the operator's commands. */
 import { schedule, Schedules, type Client, type ScheduledJob } from '@zkl/client-sdk';
 import { RARELY, storeJob } from '../../support/stored-job.js';
-import { withResolvers } from '../../../packages/client-sdk/src/base/signals/with-resolvers.js';
+import { withResolvers } from '../../../packages/client-sdk/src/base/promises/with-resolvers.js';
 import { findEphemeral } from './owner-table.js';
 import { resultOf, type Race, type Setup } from './race.js';
 

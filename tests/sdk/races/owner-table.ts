@@ -13,7 +13,7 @@ import {
   type Client,
   type Session,
 } from '@zkl/client-sdk';
-import { withResolvers } from '../../../packages/client-sdk/src/base/signals/with-resolvers.js';
+import { withResolvers } from '../../../packages/client-sdk/src/base/promises/with-resolvers.js';
 import { resultOf, type Race } from './race.js';
 import { sleep } from './stopped-clock.js';
 

@@ -1,6 +1,6 @@
 import { withPartitions } from '@zkl/client-sdk';
 import { expect, vi } from 'vitest';
-import { TestWorkers, untilRevoked, type Owned } from '../partition-workers.js';
+import { TestWorkers, untilRevoked, type Owned } from '../recipes/partition-workers.js';
 import { isPending, refusal, refuseCommits, settle, sleep, timedTests, withResolvers } from './timed-test.js';
 
 const it = timedTests();

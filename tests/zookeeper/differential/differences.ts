@@ -131,7 +131,7 @@ export const DIFFERENCES: Readonly<Record<string, Shown | TestedElsewhere>> = {
     zkl: ['ok [create2 {~/a stat}]'],
   },
   'a very large multi': {
-    test: ['packages/state-machine/src/rules/guarded-writes.test.ts', 'at most 262,144 entries'],
+    test: ['packages/state-machine/src/writes/guarded-writes.test.ts', 'at most 262,144 entries'],
   },
   'a sequential container': {
     script: ({ a }) => [r.createContainer(a, '', { flags: 2 })],

@@ -2,7 +2,7 @@ import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { Cleanup, temporaryDirectory } from '../../../../tests/support/cleanup.js';
-import { planTurns } from '../plan.js';
+import { planTurns } from '../remaining-rounds.js';
 import { ratioToPeers, spreadOf, type Results, type Round } from '../results.js';
 import { groupsOfRound } from '../rows/all-groups.js';
 import { fullSettings } from '../settings.js';

@@ -1,4 +1,4 @@
-import { snapshot, transfer } from './background.js';
+import { snapshot, transfer } from './snapshot-impact.js';
 import { failover } from './failover.js';
 import { deploy, expiry } from './fleet.js';
 import { flood } from './flood.js';

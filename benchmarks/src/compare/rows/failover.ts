@@ -4,7 +4,7 @@ import type { Generator } from '../generators/generator.js';
 import { spreadOf, type Metrics } from '../results.js';
 import type { Cluster } from '../systems/cluster.js';
 import { productOf, type SystemName } from '../systems/system.js';
-import { epochMs, gapsSince, longestPauseMs, slowestWriteMs, steady } from './flow.js';
+import { epochMs, gapsSince, longestPauseMs, slowestWriteMs, steady } from './steady-writer.js';
 import type { RowGroup } from './row-group.js';
 
 /** Writes per second while leaders fail. */

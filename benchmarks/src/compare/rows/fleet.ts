@@ -3,7 +3,7 @@ import type { Generator } from '../generators/generator.js';
 import type { Metrics } from '../results.js';
 import type { Cluster } from '../systems/cluster.js';
 import { productOf } from '../systems/system.js';
-import { epochMs, slowestWriteMs, steady } from './flow.js';
+import { epochMs, slowestWriteMs, steady } from './steady-writer.js';
 import type { RowGroup } from './row-group.js';
 
 /** ZooKeeper's writer has the longest session timeout, so that a long pause does not end it. */

@@ -3,7 +3,7 @@ import type { GeneratorArgs } from '../generators/generator.js';
 import { bestOfPeers } from '../results.js';
 import { productOf } from '../systems/system.js';
 import { secureZklServers } from '../systems/zkl.js';
-import { floor } from './floor.js';
+import { floor } from './lower-bound.js';
 import type { RowGroup } from './row-group.js';
 import { CONNECTIONS, pipelined, warmRow, type LoadArgs } from './warm-row.js';
 

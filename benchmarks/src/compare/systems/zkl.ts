@@ -3,7 +3,7 @@ import { writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { ensureAuthority, ensureCertificate } from '@zkl/server/certificates';
 import { SERVER_NODE_FLAGS } from '@zkl/server/internal/launch';
-import { policyWith } from '../../policy-with.js';
+import { policyWith } from '../../benchmark-policy.js';
 import { keyOf } from '../../sdk-load/protocol.js';
 import { askHttp, metricIn, type Place, type Role, type ServerKind } from './system.js';
 

@@ -1,8 +1,8 @@
 #!/usr/bin/env node
 import { nudgeThreadPool } from '@zkl/server/internal/launch';
-import { hasAbandonedWork } from '../cluster/wait-until.js';
+import { hasAbandonedWork } from '../local-cluster/wait-until.js';
 import { COMPLETE_COMMAND } from '../completion/scripts.js';
-import { dieIfFileCallPending } from '../framework/hung-exit.js';
+import { dieIfFileCallPending } from '../framework/exit-if-hung.js';
 import { main } from '../main.js';
 import { EXIT_INTERRUPTED, EXIT_OK } from '../output/explain-error.js';
 

@@ -5,7 +5,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { programOf, redactText } from '@zkl/client-sdk/internal';
 import type { Output } from '../output/output.js';
 import { CommandError, EXIT_FAILED } from '../output/explain-error.js';
-import type { Interruptions } from '../framework/interruptions.js';
+import type { Interruptions } from '../framework/termination-signals.js';
 import { type CommandEnd, GuardedCommand } from './guarded-command.js';
 
 /** A terminal sends these signals to its whole foreground process group. */

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import type { Client, Child } from '@zkl/client-sdk';
 import { joinSignals, onAbort } from '@zkl/client-sdk/signals';
 import type { ValueType } from '../framework/command.js';
-import { joinPath } from '../framework/znode-paths.js';
-import { showName } from '../output/bytes.js';
+import { joinPath } from '../framework/arguments/znode-paths.js';
+import { showName } from '../output/format-value.js';
 import { type Candidate, COMPLETION_TIMEOUT_MS, NAMES_MAX, commonPrefix } from './candidate.js';
 import type { WordRole } from './word-role.js';
 

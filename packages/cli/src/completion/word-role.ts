@@ -1,8 +1,8 @@
 import { Option } from 'commander';
 import type { CommandSpec, OptionSpec, ValueType } from '../framework/command.js';
-import { GROUP_SUMMARIES, globalOptions, type ParseOptions } from '../framework/program.js';
-import { nextWordType } from '../framework/transaction-text.js';
-import { argumentType, writesAtPath } from '../framework/znode-paths.js';
+import { GROUP_SUMMARIES, globalOptions, type ParseOptions } from '../framework/arguments/parse-invocation.js';
+import { nextWordType } from '../framework/transaction/parse-transaction.js';
+import { argumentType, writesAtPath } from '../framework/arguments/znode-paths.js';
 import type { Candidate } from './candidate.js';
 
 /** What may stand at the cursor, as far as the command table says. */

@@ -2,9 +2,9 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createClient } from '@zkl/client-sdk';
-import { startProcessCluster } from '../cluster/start-process-cluster.js';
+import { startProcessCluster } from '../local-cluster/start-process-cluster.js';
 import { Narrator } from './narrator.js';
-import * as story from './story.js';
+import * as story from './demo-steps.js';
 import { EXIT_OK, explainError, formatExplanation } from '../output/explain-error.js';
 import { createStyle, type Style, wantsColors } from '../output/style.js';
 

@@ -1,16 +1,16 @@
 import { once } from 'node:events';
 import { connect, type TcpNetConnectOpts } from 'node:net';
 import { type CallOptions, type Client, createClient, type NodeClientOptions, type Session } from '@zkl/client-sdk';
-import { openProcessCluster } from '../cluster/start-process-cluster.js';
-import type { ProcessCluster } from '../cluster/process-cluster.js';
-import { CLUSTER_FOLDER, findClusterFolder } from '../cluster/cluster-file.js';
-import { identifyEndpoints } from '../cluster/identify-endpoints.js';
-import { type Facts, formatFacts, jsonFacts } from '../output/facts.js';
+import { openProcessCluster } from '../local-cluster/start-process-cluster.js';
+import type { ProcessCluster } from '../local-cluster/process-cluster.js';
+import { CLUSTER_FOLDER, findClusterFolder } from '../local-cluster/state/cluster-file.js';
+import { identifyEndpoints } from '../local-cluster/members/identify-endpoints.js';
+import { type Facts, formatFacts, jsonFacts } from '../output/result-metadata.js';
 import type { JsonObject, Output } from '../output/output.js';
 import { CommandError, UsageError } from '../output/explain-error.js';
-import type { Jobs } from './jobs.js';
-import { clientAccess, type Access } from './access.js';
-import type { Interruptions } from './interruptions.js';
+import type { Jobs } from './background-jobs.js';
+import { clientAccess, type Access } from './credentials.js';
+import type { Interruptions } from './termination-signals.js';
 
 /** A flag of the command line, and its value. */
 export type Flag = readonly [name: string, value: string];

@@ -1,9 +1,9 @@
 /** The assertions on types are checked by `npm run typecheck`. */
 import { expect, expectTypeOf, it } from 'vitest';
 import { type CommandSpec, defineCommand } from './command.js';
-import { zxid } from './option-parsers.js';
+import { zxid } from './arguments/option-parsers.js';
 import type { OptionValues } from './option-values.js';
-import { parseInvocation } from './program.js';
+import { parseInvocation } from './arguments/parse-invocation.js';
 
 const options = [
   { flags: '-n, --dry-run', summary: '' },

@@ -2,11 +2,11 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { isZklError, type Session } from '@zkl/client-sdk';
 import { deferredCloseOf } from '@zkl/client-sdk/internal';
 import { joinSignals, onAbort } from '@zkl/client-sdk/signals';
-import { hexZxid } from '../base/zxid.js';
+import { hexZxid } from '../base/format-zxid.js';
 import type { OptionSpec } from './command.js';
 import type { OptionValues } from './option-values.js';
 import { type Context, isOver } from './context.js';
-import { sessionTimeout } from './option-parsers.js';
+import { sessionTimeout } from './arguments/option-parsers.js';
 
 /** The `--session-timeout` option of commands that may open a session. */
 export const sessionTimeoutOption = {

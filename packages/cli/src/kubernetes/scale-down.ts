@@ -4,7 +4,7 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { isZklError, type Client, type Member } from '@zkl/client-sdk';
-import { preferLeadersList } from '../cluster/leaders-list.js';
+import { preferLeadersList } from '../local-cluster/members/leader-member-list.js';
 import { CommandError } from '../output/explain-error.js';
 import { AccessDenied, type Ordinals } from './kubernetes-api.js';
 import { parsePodAddress, type PodAddress } from './pod-address.js';

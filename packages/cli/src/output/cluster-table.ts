@@ -10,8 +10,8 @@ import {
 import { majorityOf, witnessOfLeader } from '@zkl/client-sdk/internal';
 import type { Problem } from '@zkl/client-sdk/internal/problems';
 import { pasteable, pasteableForScripts } from '@zkl/server/internal/launch';
-import { changedList, newestList, voterIdsOf } from '../cluster/member-list.js';
-import { lagOf } from '../cluster/member-status.js';
+import { changedList, newestList, voterIdsOf } from '../local-cluster/members/member-list.js';
+import { lagOf } from '../local-cluster/members/member-status.js';
 import { formatProblems } from './problem-list.js';
 import { groupByHistory, statusesOf, type HistoryGroup, type ServerRow } from './server-row.js';
 import type { JsonObject } from './output.js';
@@ -19,7 +19,7 @@ import { countOf } from './stat.js';
 import type { Style } from './style.js';
 import { formatTable } from './table.js';
 import { wrap } from './wrap.js';
-import { counterOf, epochOf, formatZxid, hexZxid } from '../base/zxid.js';
+import { counterOf, epochOf, formatZxid, hexZxid } from '../base/format-zxid.js';
 
 const head = ['id', 'address', 'pid', 'role', 'member', 'epoch', 'logged', 'committed', 'applied', 'digest', 'lag'];
 

@@ -1,7 +1,7 @@
 import { ZklError } from '@zkl/client-sdk';
 import type { partsOf } from '@zkl/client-sdk/internal';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { ClusterError } from '../cluster/errors.js';
+import { ClusterError } from '../local-cluster/errors.js';
 import { explainError, formatExplanation, UsageError } from './explain-error.js';
 import { createStyle } from './style.js';
 

@@ -2,11 +2,11 @@ import { isZklError, ZklError } from '@zkl/client-sdk';
 import { partsOf } from '@zkl/client-sdk/internal';
 import { CertificateError } from '@zkl/server/certificates';
 import { pasteable } from '@zkl/server/internal/launch';
-import { ClusterError } from '../cluster/errors.js';
-import { showLines } from './bytes.js';
+import { ClusterError } from '../local-cluster/errors.js';
+import { showLines } from './format-value.js';
 import type { JsonObject } from './output.js';
 import type { Style } from './style.js';
-import { formatZxid, hexZxid } from '../base/zxid.js';
+import { formatZxid, hexZxid } from '../base/format-zxid.js';
 
 /**
  * Exit codes. An unknown outcome has its own code, 3, because a script must not blindly retry a

@@ -7,7 +7,7 @@ import {
   lastRunOf,
 } from '@zkl/client-sdk/internal';
 import type { JobRun, JobStatus } from '@zkl/client-sdk/recipes/schedule';
-import { showName } from './bytes.js';
+import { showName } from './format-value.js';
 import type { JsonObject } from './output.js';
 import { formatSpan } from './session-tables.js';
 import type { Style } from './style.js';

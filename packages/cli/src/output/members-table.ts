@@ -1,12 +1,12 @@
 import type { ClusterMembers, Member, ServerStatus } from '@zkl/client-sdk';
 import type { Problem } from '@zkl/client-sdk/internal/problems';
-import { voterIdsOf } from '../cluster/member-list.js';
+import { voterIdsOf } from '../local-cluster/members/member-list.js';
 import type { JsonObject } from './output.js';
 import { countOf } from './stat.js';
 import type { Style } from './style.js';
 import { formatTable } from './table.js';
 import { wrap } from './wrap.js';
-import { hexZxid } from '../base/zxid.js';
+import { hexZxid } from '../base/format-zxid.js';
 
 const head = ['id', 'address', 'role', 'in sync', 'lag'];
 

@@ -1,11 +1,11 @@
 import { PassThrough } from 'node:stream';
 import { describe, expect, test } from 'vitest';
-import { jsonValue, showName, showValue } from './bytes.js';
-import { formatFacts, jsonFacts } from './facts.js';
+import { jsonValue, showName, showValue } from './format-value.js';
+import { formatFacts, jsonFacts } from './result-metadata.js';
 import { Output } from './output.js';
 import { createStyle, wantsColors } from './style.js';
 import { formatTable } from './table.js';
-import { formatZxid } from '../base/zxid.js';
+import { formatZxid } from '../base/format-zxid.js';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const plain = createStyle(false);

@@ -3,7 +3,7 @@ import type { Writable } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
 import { createStyle, type Style } from './style.js';
 import { fitLines } from './wrap.js';
-import { jsonText } from './bytes.js';
+import { jsonText } from './format-value.js';
 
 /**
  * A value in JSON output. zxids are `0x...` strings, because JSON numbers are exact only to 2^53.

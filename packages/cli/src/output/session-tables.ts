@@ -1,10 +1,10 @@
 import type { LockEntry, LockInfo, SessionClient, SessionInfo } from '@zkl/client-sdk/inspect';
 import { isDisconnected } from '@zkl/client-sdk/internal';
-import { asText, jsonValue, showName, showValue } from './bytes.js';
+import { asText, jsonValue, showName, showValue } from './format-value.js';
 import type { JsonObject } from './output.js';
 import type { Style } from './style.js';
 import { formatTable } from './table.js';
-import { hexZxid } from '../base/zxid.js';
+import { hexZxid } from '../base/format-zxid.js';
 
 /** The table shows only the beginning of longer binary data, and of data that servers cut. */
 const DATA_BYTES_SHOWN = 40;

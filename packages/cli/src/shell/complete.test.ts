@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { commandTable } from '../commands/table.js';
+import { commandTable } from '../commands/command-table.js';
 import { complete } from './complete.js';
 
 const offline = { client: () => Promise.reject(new Error('no cluster')), directory: '/' };

@@ -1,7 +1,7 @@
 import type { CommandSpec } from '../framework/command.js';
-import { spellHint } from '../framework/command-line.js';
+import { spellHint } from '../framework/hints/spell-command.js';
 import type { Context } from '../framework/context.js';
-import { resolvePaths } from '../framework/znode-paths.js';
+import { resolvePaths } from '../framework/arguments/znode-paths.js';
 import { EXIT_OK } from '../output/explain-error.js';
 import { showError } from '../output/show-error.js';
 

@@ -1,22 +1,22 @@
 import type { CommandSpec } from '../framework/command.js';
-import { withoutSpelling } from '../framework/command-line.js';
+import { withoutSpelling } from '../framework/hints/spell-command.js';
 import type { Connection, Context, ShellControl, WorkingDirectory } from '../framework/context.js';
-import { requireDashes } from '../framework/dropped-dashes.js';
-import { type Invocation, parseInvocation } from '../framework/program.js';
+import { requireDashes } from '../framework/arguments/dropped-dashes.js';
+import { type Invocation, parseInvocation } from '../framework/arguments/parse-invocation.js';
 import { requireText, textLines } from '../input/text-lines.js';
-import { showName } from '../output/bytes.js';
+import { showName } from '../output/format-value.js';
 import { EXIT_FAILED, EXIT_INTERRUPTED, EXIT_OK, EXIT_UNKNOWN, UsageError } from '../output/explain-error.js';
 import type { Output } from '../output/output.js';
-import { AbovePrompt } from './above-prompt.js';
+import { AbovePrompt } from './output-above-prompt.js';
 import { complete } from './complete.js';
 import { appendHistory, HISTORY_LINES_MAX, loadHistory } from './history-file.js';
-import { Jobs } from '../framework/jobs.js';
+import { Jobs } from '../framework/background-jobs.js';
 import { PendingCommand } from './pending-command.js';
 import { isUp } from './pinned-server.js';
 import { runCommand } from './run-invocation.js';
 import { showError } from '../output/show-error.js';
 import { refuseUnquotedJson, splitWords } from '../input/split-words.js';
-import { TypedLines } from './typed-lines.js';
+import { TypedLines } from './terminal-lines.js';
 
 /** Options of {@link runShell}. */
 export interface ShellOptions {

@@ -9,7 +9,7 @@ import {
   type MemberFacts,
 } from '@zkl/client-sdk/internal/problems';
 import { groupByHistory, statusesOf, type ServerRow } from '../output/server-row.js';
-import { changedList, newestList } from '../cluster/member-list.js';
+import { changedList, newestList } from '../local-cluster/members/member-list.js';
 
 /** How long a server that has reported its status may take for a further response. */
 const FOLLOW_UP_TIMEOUT_MS = 2_000;

@@ -1,7 +1,8 @@
 /**
- * The commands that move subtrees share one pipeline. A source (`snapshot.ts`, `read-export.ts`,
- * `read-directory.ts`) is read and validated completely, into a sorted spool. `plan.ts` merges it
- * with a snapshot of the destination, and `write-changes.ts` commits the differences.
+ * The commands that move subtrees share one pipeline. A source (`read-snapshot.ts`,
+ * `read-export.ts`, `read-directory.ts`) is read and validated completely, into a sorted spool.
+ * `plan.ts` merges it with a snapshot of the destination, and `write-changes.ts` commits the
+ * differences.
  */
 
 import { setImmediate } from 'node:timers/promises';

@@ -4,7 +4,7 @@ import { containerCopyOf } from './container-copy.js';
 import { refused } from './errors.js';
 import type { Step } from './plan.js';
 import { Examples } from './report.js';
-import { SEQUENCE_MAX } from './sequences.js';
+import { SEQUENCE_MAX } from './sequence-counters.js';
 import type { TransferOptions } from './transfer-options.js';
 
 /** The feature level from which counters can be advanced, and paths can be longer. */

@@ -12,7 +12,7 @@ export interface Step {
   /**
    * `extra` is a znode that the source does not have, and that stays because nothing is pruned.
    * `kept` is one that pruning must not delete or clear. `advance` raises a counter: see
-   * `sequences.ts`.
+   * `sequence-counters.ts`.
    */
   readonly kind: 'create' | 'update' | 'delete' | 'advance' | 'unchanged' | 'extra' | 'kept';
   /** Absolute. */

@@ -1,11 +1,11 @@
 import type { LoadedBackup, Moment } from '@zkl/server/backup';
-import { formatZxid } from '../base/zxid.js';
+import { formatZxid } from '../base/format-zxid.js';
 import type { Context } from '../framework/context.js';
 import { CommandError, UsageError } from '../output/explain-error.js';
 import { type Entry, toAbsolute, toRelative } from './entry.js';
-import { type GivenMoment, toBigint } from './moment.js';
-import { sequenceOf } from './sequences.js';
-import type { Snapshot } from './snapshot.js';
+import { type GivenMoment, toBigint } from './past-point-options.js';
+import { sequenceOf } from './sequence-counters.js';
+import type { Snapshot } from './read-snapshot.js';
 
 type State = LoadedBackup['state'];
 type Znode = Exclude<ReturnType<State['get']>, { kind: 'error' }>;

@@ -5,7 +5,7 @@ import { decodeIfText, type InvisibleBytes, invisibleBytesOf } from '../base/dec
 import { runGit } from '../base/run-git.js';
 import { type Entry, forEachItem, nameOf, parentOf, toAbsolute, type Tree } from './entry.js';
 import { invalidInput } from './errors.js';
-import { spooled } from './spool.js';
+import { spooled } from './sorted-spool.js';
 
 /** Which files become znodes. */
 export interface FileFilter {

@@ -2,10 +2,10 @@ import { findPathProblem } from '@zkl/client-sdk/inspect';
 import { type Entry, isBelow, toAbsolute, type Tree } from './entry.js';
 import { invalidInput } from './errors.js';
 import { InputProblem, parseJson, type Position, type Token } from './json-tokens.js';
-import { SEQUENCE_MAX } from './sequences.js';
-import { spooled } from './spool.js';
+import { SEQUENCE_MAX } from './sequence-counters.js';
+import { spooled } from './sorted-spool.js';
 import { FORMAT } from './write-export.js';
-import { jsonText } from '../output/bytes.js';
+import { jsonText } from '../output/format-value.js';
 
 export interface ReadExportOptions {
   /** What errors call the input: the name of a file, or `standard input`. */

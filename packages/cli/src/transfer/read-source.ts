@@ -1,13 +1,13 @@
 import { findPathProblem } from '@zkl/client-sdk/inspect';
 import { callOptions, type Context } from '../framework/context.js';
-import { showName } from '../output/bytes.js';
+import { showName } from '../output/format-value.js';
 import { CommandError, missingZnodeHint, UsageError } from '../output/explain-error.js';
-import { hexZxid } from '../base/zxid.js';
+import { hexZxid } from '../base/format-zxid.js';
 import { type Entry, toAbsolute } from './entry.js';
 import { Examples, progress } from './report.js';
 import { isCopiedItem } from './copied-items.js';
-import { findSkippedSequences } from './sequences.js';
-import { readSnapshot, type Snapshot, type SnapshotOptions } from './snapshot.js';
+import { findSkippedSequences } from './sequence-counters.js';
+import { readSnapshot, type Snapshot, type SnapshotOptions } from './read-snapshot.js';
 
 /** Checks a path before any long work starts. @throws UsageError */
 export function requirePath(path: string): void {

@@ -1,7 +1,7 @@
 import type { JsonObject } from '../output/output.js';
 import { type Entry, nameOf } from './entry.js';
 import type { Step } from './plan.js';
-import { PARENT, RECIPES } from './recipe-marks.js';
+import { PARENT, RECIPES } from './mark-recipes.js';
 import { Examples } from './report.js';
 
 /** How many paths of each recipe the JSON result lists. */

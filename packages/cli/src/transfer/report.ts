@@ -1,4 +1,4 @@
-import { showName } from '../output/bytes.js';
+import { showName } from '../output/format-value.js';
 import type { Output } from '../output/output.js';
 import { countOf } from '../output/stat.js';
 

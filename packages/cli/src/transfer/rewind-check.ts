@@ -3,7 +3,7 @@ import { isCopiedItem } from './copied-items.js';
 import { Ancestors } from './entry.js';
 import { refused } from './errors.js';
 import type { Step } from './plan.js';
-import { isSetting, RECIPES } from './recipe-marks.js';
+import { isSetting, RECIPES } from './mark-recipes.js';
 import { Examples } from './report.js';
 import type { TransferOptions } from './transfer-options.js';
 

@@ -9,7 +9,7 @@ import { isWrite, type Step } from './plan.js';
 import { PlanCheck } from './plan-check.js';
 import { Examples, printAll, progress, showNotes } from './report.js';
 import { diffLines, writtenLines } from './show-changes.js';
-import type { Snapshot } from './snapshot.js';
+import type { Snapshot } from './read-snapshot.js';
 import { Batcher, writeChanges } from './write-changes.js';
 import type { TransferOptions } from './transfer-options.js';
 

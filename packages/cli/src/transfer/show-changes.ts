@@ -1,5 +1,5 @@
 import type { structuredPatch } from 'diff';
-import { asText, jsonText, jsonValue, showName, showValue } from '../output/bytes.js';
+import { asText, jsonText, jsonValue, showName, showValue } from '../output/format-value.js';
 import type { Output } from '../output/output.js';
 import type { Style } from '../output/style.js';
 import type { Step } from './plan.js';

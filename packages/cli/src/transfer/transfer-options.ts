@@ -1,6 +1,6 @@
 /** The command-line options that decide how a plan is checked and run. */
 import type { OptionSpec } from '../framework/command.js';
-import { integerIn, zxid } from '../framework/option-parsers.js';
+import { integerIn, zxid } from '../framework/arguments/option-parsers.js';
 import type { OptionValues } from '../framework/option-values.js';
 
 /** The `--drop-acls` option of `import`, `cp` and `mv`. */

@@ -1,7 +1,7 @@
 import { type CallOptions, type Client, isZklError, type Transaction } from '@zkl/client-sdk';
 import { IMPLICIT_CONTAINER } from '@zkl/client-sdk/internal';
 import { CommandError } from '../output/explain-error.js';
-import { hexZxid } from '../base/zxid.js';
+import { hexZxid } from '../base/format-zxid.js';
 import { containerCopyOf } from './container-copy.js';
 import { COPY_MARK } from './copied-items.js';
 import type { Step } from './plan.js';

@@ -1,4 +1,4 @@
-import { asText, jsonText } from '../output/bytes.js';
+import { asText, jsonText } from '../output/format-value.js';
 import type { JsonObject } from '../output/output.js';
 import type { Entry } from './entry.js';
 

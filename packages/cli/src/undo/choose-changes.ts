@@ -1,14 +1,14 @@
 /** `undo` without `--at`: the user chooses from the list. There is no default. */
-import { commandLine } from '../framework/command-line.js';
+import { commandLine } from '../framework/hints/spell-command.js';
 import { askLine, canConfirm } from '../framework/confirm.js';
 import type { Context } from '../framework/context.js';
 import { CommandError, NO_EFFECT, UsageError } from '../output/explain-error.js';
 import { refused } from '../transfer/errors.js';
 import { readSubtree } from '../transfer/read-source.js';
-import { describeLine, lastChangesOf, type Line, selectionOf, showLastChanges } from './change-list.js';
-import { historyGone } from './earlier-state.js';
-import { RecentChanges } from './recent-changes.js';
-import { isSelected, type Selection } from './selection.js';
+import { describeLine, lastChangesOf, type Line, selectionOf, showLastChanges } from './changes/show-last-changes.js';
+import { historyGone } from './restore-point.js';
+import { RecentChanges } from './changes/recent-changes.js';
+import { isSelected, type Selection } from './selected-writes.js';
 
 /** @returns Undefined after a dry run without a terminal, which only lists. */
 export async function chooseChanges(

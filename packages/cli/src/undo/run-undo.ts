@@ -1,26 +1,34 @@
 import { stat } from 'node:fs/promises';
 import type { ChangeListing } from '@zkl/client-sdk/internal';
-import { formatZxid, hexZxid } from '../base/zxid.js';
+import { formatZxid, hexZxid } from '../base/format-zxid.js';
 import { canConfirm } from '../framework/confirm.js';
 import type { Context } from '../framework/context.js';
-import { showName } from '../output/bytes.js';
-import { commandLine } from '../framework/command-line.js';
+import { showName } from '../output/format-value.js';
+import { commandLine } from '../framework/hints/spell-command.js';
 import { UsageError } from '../output/explain-error.js';
 import { refused } from '../transfer/errors.js';
-import { parseMoment, requirePast } from '../transfer/moment.js';
+import { parseMoment, requirePast } from '../transfer/past-point-options.js';
 import { pathInBackup, readBackupSubtree } from '../transfer/read-backup.js';
 import { readSubtree, requirePath } from '../transfer/read-source.js';
 import { EXIT_DIFFERENT } from '../transfer/run-plan.js';
 import type { TransferOptions } from '../transfer/transfer-options.js';
-import { showLastChanges } from './change-list.js';
+import { showLastChanges } from './changes/show-last-changes.js';
 import { chooseChanges } from './choose-changes.js';
-import { earlierZxid, reaches, requireFile, unknownParts } from './earlier-state.js';
-import { LoggedChanges } from './logged-changes.js';
-import { describeUndo, readClusterName } from './question.js';
-import { RecentChanges } from './recent-changes.js';
-import { isRevert, isSelected, optionsOf, parseAuthors, requireChanges, requireWrites, undoLine } from './selection.js';
-import { type EarlierTree, targetOf } from './target.js';
-import { writeUndo } from './write-undo.js';
+import { earlierZxid, reaches, requireFile, unknownParts } from './restore-point.js';
+import { LoggedChanges } from './changes/logged-changes.js';
+import { describeUndo, readClusterName } from './restore/confirmation.js';
+import { RecentChanges } from './changes/recent-changes.js';
+import {
+  isRevert,
+  isSelected,
+  optionsOf,
+  parseAuthors,
+  requireChanges,
+  requireWrites,
+  undoLine,
+} from './selected-writes.js';
+import { type EarlierTree, targetOf } from './restore/target-tree.js';
+import { writeUndo } from './restore/write-undo.js';
 
 /** The options of `undo`. */
 export interface UndoOptions extends Pick<TransferOptions, 'dryRun' | 'hideValues' | 'dropAcls'> {

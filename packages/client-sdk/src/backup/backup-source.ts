@@ -1,7 +1,7 @@
 import { BackupService, type ReadLogResponse } from '@zkl/protocol';
 import type { Client } from '../client/api/client.js';
 import { isZklError } from '../base/api/zkl-error.js';
-import { historyText } from '../engine/cluster/told-history.js';
+import { historyText } from '../engine/cluster/reported-identity.js';
 import { BackupServers } from './backup-servers.js';
 import { saveBackup } from './save-backup.js';
 

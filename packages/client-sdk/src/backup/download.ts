@@ -5,7 +5,7 @@ import type { CallOptions } from '../base/api/call-options.js';
 import { ZklError } from '../base/api/zkl-error.js';
 import type { ClusterAccess } from '../engine/cluster-access.js';
 import type { Endpoint } from '../engine/cluster/endpoint.js';
-import { historyText } from '../engine/cluster/told-history.js';
+import { historyText } from '../engine/cluster/reported-identity.js';
 
 /** The metadata of a backup. */
 export interface BackupFacts {

@@ -3,7 +3,7 @@ import type { Caller } from '../engine/caller.js';
 import type { ClientStreams } from '../engine/client-streams.js';
 import type { ClientObserver } from '../engine/shared/client-observer.js';
 import type { Diagnostics } from '../engine/shared/diagnostics.js';
-import type { Turn } from '../engine/stream/stream-turns.js';
+import type { Turn } from '../engine/stream/connection/stream-lock-waiters.js';
 import type { Drain } from '../engine/work/drain.js';
 import type { DeferredClose } from './session/deferred-close.js';
 

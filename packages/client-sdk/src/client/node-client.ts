@@ -1,7 +1,7 @@
 import type { ResolvedOptions } from '../engine/shared/resolve-options.js';
 import { STREAMING } from '../engine/streaming.js';
 import { HAS_ASYNC_CONTEXT } from '../engine/work/tasks.js';
-import { WriteOrigins } from '../engine/stream/write-origins.js';
+import { WriteOrigins } from '../engine/stream/writes/write-origins.js';
 import type { OpenChannel } from '../transport/channel/channel.js';
 import type { ExitGuard } from '../transport/node/exit-guard.js';
 import { INTERNALS } from './internals.js';

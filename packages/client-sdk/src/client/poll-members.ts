@@ -1,9 +1,9 @@
-import { backgroundTimeout } from '../base/process-hold.js';
+import { backgroundTimeout } from '../base/runtime/process-hold.js';
 import { onAbort } from '../base/signals/on-abort.js';
 import type { Caller } from '../engine/caller.js';
 import type { ClusterAccess } from '../engine/cluster-access.js';
 import type { Endpoint } from '../engine/cluster/endpoint.js';
-import { historyText } from '../engine/cluster/told-history.js';
+import { historyText } from '../engine/cluster/reported-identity.js';
 
 /** How long a client hears from no server before it asks for the members, in milliseconds. */
 const QUIET_MS = 8_000;

@@ -24,13 +24,13 @@ import { Cluster } from './calls/cluster.js';
 import { ClusterAccess } from '../engine/cluster-access.js';
 import type { Streaming } from '../engine/streaming.js';
 import { createInternals, INTERNALS, REVEAL, type Internals, type Revealing } from './internals.js';
-import { Presence } from './presence.js';
+import { Presence } from './state-poller.js';
 import { Register } from './calls/register.js';
 import { ZklCalls } from './calls/zkl-calls.js';
 import { closedError } from '../engine/work/drain.js';
 import { Listeners } from '../engine/shared/listeners.js';
-import { withResolvers } from '../base/signals/with-resolvers.js';
-import { INTERNAL_CALL } from '../base/internal-call.js';
+import { withResolvers } from '../base/promises/with-resolvers.js';
+import { INTERNAL_CALL } from '../base/call-markers/internal-call.js';
 
 /**
  * How long `close` waits for the sessions to close, in milliseconds. After that they are left to

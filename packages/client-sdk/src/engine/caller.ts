@@ -1,7 +1,7 @@
 import type { ClientCommand, Query, Reply } from '@zkl/wire';
 import { toZxid } from '../base/zxid.js';
 import { isZklError, type ZklError } from '../base/api/zkl-error.js';
-import { withResolvers } from '../base/signals/with-resolvers.js';
+import { withResolvers } from '../base/promises/with-resolvers.js';
 import type { CallOptions } from '../base/api/call-options.js';
 import { zxid } from '../base/options/validate.js';
 import type { HistoryChange } from './cluster/cluster-uuids.js';
@@ -15,7 +15,7 @@ import type { ClusterAccess } from './cluster-access.js';
 import { checkConsistency } from '../base/options/read-options.js';
 import { problemError } from './shared/diagnostics.js';
 import { TIMEOUT_MS_MAX } from './shared/resolve-options.js';
-import { backgroundTimeout } from '../base/process-hold.js';
+import { backgroundTimeout } from '../base/runtime/process-hold.js';
 import type { Problem } from '../transport/errors/call-failure.js';
 import { Handover } from './handover.js';
 

@@ -2,15 +2,15 @@
  * A client must find a working server, preferably the leader, in a cluster whose servers fail and
  * whose addresses may even lead to a different cluster. This directory tracks the servers and their
  * health (`router.ts`, `endpoint.ts`), discovers members (`discovery.ts`), verifies the cluster
- * UUID (`cluster-uuids.ts`), and retries with backoff (`rounds.ts`, `call-run.ts`).
+ * UUID (`cluster-uuids.ts`), and retries with backoff (`retry-rounds.ts`, `unary-call.ts`).
  */
 
 import type { DescMessage } from '@bufbuild/protobuf';
 import { ClusterService, type Member } from '@zkl/protocol/lean';
 import { CallContext } from '../transport/errors/call-context.js';
 import { attemptsOfRead, interruptedError } from '../transport/errors/call-failure.js';
-import { CallRun, type CallRunOptions } from './cluster/call-run.js';
-import type { Question, ReplyView } from './cluster/question.js';
+import { CallRun, type CallRunOptions } from './cluster/unary-call.js';
+import type { Question, ReplyView } from './cluster/unary-request.js';
 import type { OpenChannel } from '../transport/channel/channel.js';
 import type { CallOptions } from '../base/api/call-options.js';
 import { requireTimeout, type ResolvedOptions } from './shared/resolve-options.js';
@@ -22,7 +22,7 @@ import { Router, type Route } from './cluster/router.js';
 import type { Traffic } from './cluster/connection-pair.js';
 import { toZxid } from '../base/zxid.js';
 import type { Streaming } from './streaming.js';
-import type { PipelineDependencies } from './stream/pipeline-dependencies.js';
+import type { PipelineDependencies } from './stream/connection/pipeline-dependencies.js';
 import type { PipelineSession } from './stream/pipeline-session.js';
 import { SeenZxid } from './stream/seen-zxid.js';
 import type { SharedWindow } from './stream/shared-window.js';

@@ -1,10 +1,10 @@
 import { getEventListeners } from 'node:events';
 import { describe, expect, it, vi } from 'vitest';
-import { INTERNAL_CALL } from '../base/internal-call.js';
+import { INTERNAL_CALL } from '../base/call-markers/internal-call.js';
 import { INTERNALS } from '../client/internals.js';
 import { startScripted, startScriptedSession, track, trackWatch } from '../testing/scripted-cluster.js';
 import { ABSENT, advance, DELETED, WATCHING } from '../testing/scripted-stream.js';
-import { WriteOrigins } from './stream/write-origins.js';
+import { WriteOrigins } from './stream/writes/write-origins.js';
 
 const LIMIT_MS = 2_500;
 

@@ -10,11 +10,11 @@
 import { TIMEOUT_MS_MAX } from './shared/resolve-options.js';
 import { TIMER_MS_MAX } from '../base/signals/join-signals.js';
 import { onAbort } from '../base/signals/on-abort.js';
-import { withResolvers } from '../base/signals/with-resolvers.js';
+import { withResolvers } from '../base/promises/with-resolvers.js';
 import type { ClusterAccess } from './cluster-access.js';
-import type { Exclusions } from './stream/exclusions.js';
+import type { Exclusions } from './stream/writes/exclusions.js';
 import type { PipelineProgress } from './stream/pipeline-progress.js';
-import type { WatchProgress } from './stream/watch-progress.js';
+import type { WatchProgress } from './stream/watches/watch-progress.js';
 import type { FunctionRun } from './work/tasks.js';
 
 /** The part of the class `Caller` that is used here. Importing it would make a cycle. */

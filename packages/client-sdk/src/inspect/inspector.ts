@@ -13,7 +13,7 @@ import { isZklError, makeError } from '../base/api/zkl-error.js';
 import { checkArguments, checkCallOptions } from '../base/options/call-arguments.js';
 import type { Caller } from '../engine/caller.js';
 import type { ClusterAccess } from '../engine/cluster-access.js';
-import { requireHeader } from '../engine/cluster/question.js';
+import { requireHeader } from '../engine/cluster/unary-request.js';
 import { fieldsOf } from '../engine/codec/cluster-codec.js';
 import { badArguments, flag, show, wholeNumber, zxid } from '../base/options/validate.js';
 import { onAbort } from '../base/signals/on-abort.js';

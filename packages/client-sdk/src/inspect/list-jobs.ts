@@ -4,8 +4,8 @@ import { InspectService, type ListJobsResponse } from '@zkl/protocol/lean-inspec
 import type { CallOptions, ReadOptions } from '../base/api/call-options.js';
 import type { Client } from '../client/api/client.js';
 import type { Caller } from '../engine/caller.js';
-import { readJob, SCHEDULES_PATH } from '../recipes/schedule/job-znodes.js';
-import { statusOf, type JobStatus } from '../recipes/schedule/status.js';
+import { readJob, SCHEDULES_PATH } from '../recipes/schedule/record/job-znodes.js';
+import { statusOf, type JobStatus } from '../recipes/schedule/admin/job-status.js';
 
 /** How many jobs are read concurrently. */
 const READS_MAX = 100;

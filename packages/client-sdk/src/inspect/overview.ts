@@ -1,7 +1,7 @@
 import { MemberRole } from '@zkl/protocol/lean';
 import type { MemberReport, OverviewResponse } from '@zkl/protocol/lean-inspect';
 import type { LevelMember, Member, ServerStatus } from '../base/api/cluster-results.js';
-import { GarbledReply, requireHeader } from '../engine/cluster/question.js';
+import { GarbledReply, requireHeader } from '../engine/cluster/unary-request.js';
 import { fieldsOf, toClusterMembers, toServerRole, toServerStatus } from '../engine/codec/cluster-codec.js';
 import { toClusterLevel } from '../engine/codec/level-codec.js';
 import { clockNotes } from './clock-notes.js';

@@ -1,19 +1,19 @@
 import type { Calls } from '../client/api/calls.js';
 import { isZklError } from '../base/api/zkl-error.js';
 import { flag, onlyKnown } from '../base/options/validate.js';
-import type { AcquireOptions } from './internal/holding.js';
-import { PATIENTLY, removeOwn, type OwnZnode } from './internal/own-znode.js';
+import type { AcquireOptions } from './internal/ownership/holding.js';
+import { PATIENTLY, removeOwn, type OwnZnode } from './internal/ownership/own-znode.js';
 import { limitOf, reasonOf, untilEvent } from './internal/until-aborted.js';
 import type { WatchEvent } from '../base/api/watch.js';
 import type { CreateResult } from '../base/api/results.js';
-import { SEND_CREATE, type AnyCreate, type Send } from '../base/send-create.js';
-import { INTERNAL_CALL } from '../base/internal-call.js';
-import { afterHandovers, handOver, recipeWrite, takeOver } from './internal/hand-over.js';
+import { SEND_CREATE, type AnyCreate, type Send } from '../base/call-markers/send-create.js';
+import { INTERNAL_CALL } from '../base/call-markers/internal-call.js';
+import { afterHandovers, handOver, recipeWrite, takeOver } from './internal/handover.js';
 import { checkArguments } from '../base/options/call-arguments.js';
 import { requirePath } from '../base/options/path.js';
-import { failAs } from './internal/error-of-call.js';
+import { failAs } from './internal/reword-error.js';
 
-export type { AcquireOptions } from './internal/holding.js';
+export type { AcquireOptions } from './internal/ownership/holding.js';
 
 const PERSISTENT = { mode: 'persistent', [SEND_CREATE]: onlyIfAbsent } as const;
 

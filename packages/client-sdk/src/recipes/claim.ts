@@ -4,7 +4,7 @@ import type { Calls } from '../client/api/calls.js';
 import type { CallOptions } from '../base/api/call-options.js';
 import { badArguments, wholeNumber } from '../base/options/validate.js';
 import { createClaim } from './internal/create-claim.js';
-import { failAs } from './internal/error-of-call.js';
+import { failAs } from './internal/reword-error.js';
 
 /** Options of {@link claim}. The deadline `timeoutMs` applies to each request to the cluster. */
 export interface ClaimOptions extends CallOptions {

@@ -2,20 +2,20 @@ import type { Session } from '../client/api/session.js';
 import { dispose, joinSignals } from '../base/signals/join-signals.js';
 import type { WatchEvent } from '../base/api/watch.js';
 import { Contender } from './lock-queue/contender.js';
-import type { AcquireOptions } from './internal/holding.js';
-import { giveBack, PATIENTLY, type OwnZnode } from './internal/own-znode.js';
-import { contenderOf } from './lock-queue/places.js';
+import type { AcquireOptions } from './internal/ownership/holding.js';
+import { giveBack, PATIENTLY, type OwnZnode } from './internal/ownership/own-znode.js';
+import { contenderOf } from './lock-queue/entries-ahead.js';
 import { readFront } from './lock-queue/queue-front.js';
 import { limitOf, reasonOf, untilAborted, untilEvent } from './internal/until-aborted.js';
-import { INTERNAL_CALL } from '../base/internal-call.js';
-import { handOver, takeOver } from './internal/hand-over.js';
+import { INTERNAL_CALL } from '../base/call-markers/internal-call.js';
+import { handOver, takeOver } from './internal/handover.js';
 import { requirePath } from '../base/options/path.js';
 import { badArguments, show } from '../base/options/validate.js';
 import { checkArguments } from '../base/options/call-arguments.js';
-import { MEMBERS, OPEN } from './double-barrier/layout.js';
-import { failAs } from './internal/error-of-call.js';
+import { MEMBERS, OPEN } from './double-barrier/znode-layout.js';
+import { failAs } from './internal/reword-error.js';
 
-export type { AcquireOptions } from './internal/holding.js';
+export type { AcquireOptions } from './internal/ownership/holding.js';
 
 /** The name prefix of the participants that confirm that they are alive: see `#tryOpen`. */
 const PREFIX = 'member-';

@@ -9,9 +9,9 @@ import { INTERNALS } from '../client/internals.js';
 import { internalsOf } from './internal/internals-of.js';
 import { compoundWrite } from '../client/compound-write.js';
 import { checkArguments } from '../base/options/call-arguments.js';
-import { TOKEN } from './fencing/layout.js';
+import { TOKEN } from './fencing/znode-layout.js';
 import { requirePath } from '../base/options/path.js';
-import { failAs } from './internal/error-of-call.js';
+import { failAs } from './internal/reword-error.js';
 
 /** The error for a stale fencing token: `BAD_VERSION`, because a later holder has been seen. */
 function staleError(token: bigint, highest: bigint, path?: string): ZklError {

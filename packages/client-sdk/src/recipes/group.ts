@@ -1,15 +1,15 @@
 import type { Calls } from '../client/api/calls.js';
 import type { Session } from '../client/api/session.js';
 import type { Mirror } from '../base/api/mirror.js';
-import { mirrorPatiently } from './internal/lasting.js';
-import { recipeWrite } from './internal/hand-over.js';
-import { withFolder } from './internal/own-znode.js';
+import { mirrorPatiently } from './internal/retry.js';
+import { recipeWrite } from './internal/handover.js';
+import { withFolder } from './internal/ownership/own-znode.js';
 import { PersistentEphemeral } from './persistent-ephemeral.js';
 import type { Client } from '../client/api/client.js';
 import { isZklError } from '../base/api/zkl-error.js';
 import { checkArguments } from '../base/options/call-arguments.js';
 import { requirePath } from '../base/options/path.js';
-import { failAs } from './internal/error-of-call.js';
+import { failAs } from './internal/reword-error.js';
 
 /** A member of a group. */
 export interface Member {

@@ -2,25 +2,25 @@ import { checkArguments, checkCallOptions, checkClient, copyOptions } from '../b
 import { isZklError } from '../base/api/zkl-error.js';
 import type { Client } from '../client/api/client.js';
 import { decodeText } from '../engine/codec/data.js';
-import { bindContext } from '../base/async-context.js';
+import { bindContext } from '../base/runtime/async-context.js';
 import { requirePath } from '../base/options/path.js';
 import { badArguments, onlyKnown, show } from '../base/options/validate.js';
 import { joinSignals } from '../base/signals/join-signals.js';
 import type { Session } from '../client/api/session.js';
-import type { AcquireOptions, Holding, SessionHolding } from './internal/holding.js';
+import type { AcquireOptions, Holding, SessionHolding } from './internal/ownership/holding.js';
 import { diagnosticsOf, drainOf } from './internal/internals-of.js';
-import { isPassing, pause, retryPause } from './internal/lasting.js';
+import { isPassing, pause, retryPause } from './internal/retry.js';
 import { untilFirst } from './lock-queue/contender.js';
-import { PATIENTLY } from './internal/own-znode.js';
+import { PATIENTLY } from './internal/ownership/own-znode.js';
 import { readFront, type Entry } from './lock-queue/queue-front.js';
 import { untilAborted } from './internal/until-aborted.js';
 import { withLoopTasks, type StartBody } from '../engine/work/loop-tasks.js';
 import { Work } from '../engine/work/work.js';
-import { renewedSessions } from './internal/renewed-sessions.js';
-import { INTERNAL_CALL } from '../base/internal-call.js';
-import { ELECTION_DATA } from './leader-election/layout.js';
+import { renewedSessions } from './internal/sessions/renewed-sessions.js';
+import { INTERNAL_CALL } from '../base/call-markers/internal-call.js';
+import { ELECTION_DATA } from './leader-election/znode-layout.js';
 
-export type { AcquireOptions, Holding } from './internal/holding.js';
+export type { AcquireOptions, Holding } from './internal/ownership/holding.js';
 
 /** The delay before a failed watch for `onLeader` is started again, in milliseconds. */
 const REWATCH_MS = 1_000;

@@ -9,12 +9,12 @@ import type { Client } from '../client/api/client.js';
 import type { Caller } from '../engine/caller.js';
 import { decodeText } from '../engine/codec/data.js';
 import { requireTimeout, TIMEOUT_MS_MAX } from '../engine/shared/resolve-options.js';
-import { withResolvers } from '../base/signals/with-resolvers.js';
+import { withResolvers } from '../base/promises/with-resolvers.js';
 import { drainOf, internalsOf } from './internal/internals-of.js';
 import { closedError } from '../engine/work/drain.js';
 import { limitRelease } from './lease/release-timeout.js';
 import { untilAborted } from './internal/until-aborted.js';
-import { handOver, takeOver } from './internal/hand-over.js';
+import { handOver, takeOver } from './internal/handover.js';
 
 /**
  * Options of {@link acquireLease}. The deadline `timeoutMs` applies to each request to the cluster.

@@ -12,10 +12,10 @@ import { onlyKnown } from '../base/options/validate.js';
 import type { Session } from '../client/api/session.js';
 import { holdIfFree, untilFirst, type QueueTerms } from './lock-queue/contender.js';
 import { withSignal } from '../engine/work/work.js';
-import type { AcquireOptions, Holding, SessionHolding } from './internal/holding.js';
+import type { AcquireOptions, Holding, SessionHolding } from './internal/ownership/holding.js';
 import { requirePath } from '../base/options/path.js';
 
-export type { AcquireOptions, Holding } from './internal/holding.js';
+export type { AcquireOptions, Holding } from './internal/ownership/holding.js';
 
 /** Options of {@link Lock}. */
 export interface LockOptions {

@@ -1,13 +1,13 @@
 import type { Session } from '../client/api/session.js';
 import { derivedSignal, withSignal } from '../engine/work/work.js';
-import type { AcquireOptions, Holding } from './internal/holding.js';
+import type { AcquireOptions, Holding } from './internal/ownership/holding.js';
 import { Lock } from './lock.js';
-import { sendNow } from './internal/own-znode.js';
+import { sendNow } from './internal/ownership/own-znode.js';
 import { limitOf } from './internal/until-aborted.js';
 import { checkArguments } from '../base/options/call-arguments.js';
 import { requirePath } from '../base/options/path.js';
 
-export type { AcquireOptions, Holding } from './internal/holding.js';
+export type { AcquireOptions, Holding } from './internal/ownership/holding.js';
 
 /** Ownership of all locks of a {@link MultiLock}. */
 export interface MultiHolding extends AsyncDisposable {

@@ -7,10 +7,10 @@ import { acquireOrUndo } from './internal/acquire-or-undo.js';
 import { createClaim } from './internal/create-claim.js';
 import { checkArguments, checkCallOptions } from '../base/options/call-arguments.js';
 import { reasonOf } from './internal/until-aborted.js';
-import { removeOwn } from './internal/own-znode.js';
+import { removeOwn } from './internal/ownership/own-znode.js';
 import { drainOf } from './internal/internals-of.js';
 import { requirePath } from '../base/options/path.js';
-import { errorOfCall } from './internal/error-of-call.js';
+import { errorOfCall } from './internal/reword-error.js';
 
 /** Options of {@link onlyOne}. */
 export interface OnlyOneOptions {

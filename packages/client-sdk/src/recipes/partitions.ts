@@ -11,8 +11,8 @@ import type { Client } from '../client/api/client.js';
 import { checkArguments, checkCallOptions, checkClient } from '../base/options/call-arguments.js';
 import { requirePath } from '../base/options/path.js';
 import { badArguments, onlyKnown, show, wholeNumber } from '../base/options/validate.js';
-import { renewedSessions } from './internal/renewed-sessions.js';
-import { bindContext } from '../base/async-context.js';
+import { renewedSessions } from './internal/sessions/renewed-sessions.js';
+import { bindContext } from '../base/runtime/async-context.js';
 import { PartitionWorker, type WorkerSettings } from './partitions/worker.js';
 
 /** A worker needs up to two watches per partition, and a session may have 10,000 by default. */

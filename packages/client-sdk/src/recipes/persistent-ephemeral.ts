@@ -4,17 +4,17 @@ import type { Session } from '../client/api/session.js';
 import { joinSignals } from '../base/signals/join-signals.js';
 import { onAbort } from '../base/signals/on-abort.js';
 import { deferredCloseOf, diagnosticsOf, untilClosing } from './internal/internals-of.js';
-import { isPassing, pause, retryPause } from './internal/lasting.js';
-import { ensureFolder, PATIENTLY, type OwnZnode } from './internal/own-znode.js';
+import { isPassing, pause, retryPause } from './internal/retry.js';
+import { ensureFolder, PATIENTLY, type OwnZnode } from './internal/ownership/own-znode.js';
 import { untilAborted } from './internal/until-aborted.js';
-import { renewedSessions } from './internal/renewed-sessions.js';
+import { renewedSessions } from './internal/sessions/renewed-sessions.js';
 import { closedError } from '../engine/work/drain.js';
-import { INTERNAL_CALL } from '../base/internal-call.js';
+import { INTERNAL_CALL } from '../base/call-markers/internal-call.js';
 import { requireData } from '../engine/codec/data.js';
 import { checkArguments } from '../base/options/call-arguments.js';
 import { requirePath } from '../base/options/path.js';
-import { errorOfCall } from './internal/error-of-call.js';
-import { createReadiness } from './internal/readiness.js';
+import { errorOfCall } from './internal/reword-error.js';
+import { createReadiness } from './internal/ready-promise.js';
 
 /**
  * An ephemeral znode that is recreated with a new session whenever its session expires, so that it

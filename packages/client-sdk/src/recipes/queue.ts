@@ -8,23 +8,30 @@ import { makeError } from '../base/api/zkl-error.js';
 import type { Session } from '../client/api/session.js';
 import { dispose, joinSignals } from '../base/signals/join-signals.js';
 import { SignalCarrier } from '../engine/work/work.js';
-import { SessionHolding, type AcquireOptions, type Holding } from './internal/holding.js';
+import { SessionHolding, type AcquireOptions, type Holding } from './internal/ownership/holding.js';
 import { untilFirst } from './lock-queue/contender.js';
-import { ensureFolder, giveBack, PATIENTLY, sendNow, withFolder, type OwnZnode } from './internal/own-znode.js';
+import {
+  ensureFolder,
+  giveBack,
+  PATIENTLY,
+  sendNow,
+  withFolder,
+  type OwnZnode,
+} from './internal/ownership/own-znode.js';
 import { diagnosticsOf } from './internal/internals-of.js';
-import { pause } from './internal/lasting.js';
-import { Removal, type OnLoss } from './internal/removal.js';
-import { ITEM_PREFIX } from './queue/layout.js';
-import { LOOK, queueOf } from './lock-queue/places.js';
+import { pause } from './internal/retry.js';
+import { Removal, type OnLoss } from './internal/ownership/deletion-watch.js';
+import { ITEM_PREFIX } from './queue/znode-layout.js';
+import { LOOK, queueOf } from './lock-queue/entries-ahead.js';
 import { limitOf, reasonOf, untilAborted } from './internal/until-aborted.js';
-import { IMPLICIT_CONTAINER } from '../base/implicit-container.js';
-import { INTERNAL_CALL } from '../base/internal-call.js';
-import { handOver, recipeWrite, takeOver } from './internal/hand-over.js';
+import { IMPLICIT_CONTAINER } from '../base/call-markers/implicit-container.js';
+import { INTERNAL_CALL } from '../base/call-markers/internal-call.js';
+import { handOver, recipeWrite, takeOver } from './internal/handover.js';
 import { checkArguments, refuseArguments } from '../base/options/call-arguments.js';
 import { requirePath } from '../base/options/path.js';
-import { failAs } from './internal/error-of-call.js';
+import { failAs } from './internal/reword-error.js';
 
-export type { AcquireOptions, Holding } from './internal/holding.js';
+export type { AcquireOptions, Holding } from './internal/ownership/holding.js';
 
 /**
  * A claimed item. Unless it was acknowledged, releasing or disposing of it returns it to the queue.

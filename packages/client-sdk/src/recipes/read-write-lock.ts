@@ -1,10 +1,10 @@
 import type { Session } from '../client/api/session.js';
 import { holdIfFree, untilFirst, type QueueTerms } from './lock-queue/contender.js';
-import type { AcquireOptions, Holding } from './internal/holding.js';
+import type { AcquireOptions, Holding } from './internal/ownership/holding.js';
 import { checkArguments, checkTryArguments } from '../base/options/call-arguments.js';
 import { requirePath } from '../base/options/path.js';
 
-export type { AcquireOptions, Holding } from './internal/holding.js';
+export type { AcquireOptions, Holding } from './internal/ownership/holding.js';
 
 const READ = 'read-';
 const WRITE = 'write-';

@@ -2,21 +2,21 @@ import { TTL_MS_MAX } from '@zkl/wire';
 import { checkArguments, checkCallOptions, checkClient, copyOptions } from '../base/options/call-arguments.js';
 import { badArguments, show, wholeNumber } from '../base/options/validate.js';
 import type { Session } from '../client/api/session.js';
-import { deferred } from './internal/deferred.js';
+import { deferred } from './internal/defer-cleanup.js';
 import { lostError, untilFirst, type QueueTerms } from './lock-queue/contender.js';
-import type { AcquireOptions, Holding, SessionHolding } from './internal/holding.js';
-import { PATIENTLY, withFolder, type OwnZnode } from './internal/own-znode.js';
+import type { AcquireOptions, Holding, SessionHolding } from './internal/ownership/holding.js';
+import { PATIENTLY, withFolder, type OwnZnode } from './internal/ownership/own-znode.js';
 import { limitOf, reasonOf } from './internal/until-aborted.js';
 import type { Client } from '../client/api/client.js';
-import { refreshFor, SessionUse } from './internal/shared-session.js';
-import { DONE } from './run-once/layout.js';
+import { refreshFor, SessionUse } from './internal/sessions/shared-session.js';
+import { DONE } from './run-once/znode-layout.js';
 import { Work } from '../engine/work/work.js';
 import { drainOf } from './internal/internals-of.js';
-import { handOver, takeOver } from './internal/hand-over.js';
+import { handOver, takeOver } from './internal/handover.js';
 import { requirePath } from '../base/options/path.js';
-import { failAs } from './internal/error-of-call.js';
+import { failAs } from './internal/reword-error.js';
 
-export type { Holding } from './internal/holding.js';
+export type { Holding } from './internal/ownership/holding.js';
 
 /** Options of {@link runOnce}. */
 export interface RunOnceOptions extends AcquireOptions {

@@ -1,18 +1,18 @@
 import { checkSetupArguments, checkClient } from '../base/options/call-arguments.js';
 import type { Client } from '../client/api/client.js';
 import { internalsOf, untilClosing } from './internal/internals-of.js';
-import { announce } from './schedule/announce.js';
-import { reserveJob } from './schedule/duplicates.js';
-import { Runner } from './schedule/runner.js';
-import { settingsOf, type ScheduledRun, type ScheduleOptions } from './schedule/settings.js';
+import { announce } from './schedule/runner/report-job.js';
+import { reserveJob } from './schedule/runner/duplicate-jobs.js';
+import { Runner } from './schedule/runner/runner.js';
+import { settingsOf, type ScheduledRun, type ScheduleOptions } from './schedule/job-settings.js';
 
-export type { JobExpression } from './schedule/disagreement.js';
-export type { JobDefinition, NamedRun, ScheduleEachOptions } from './schedule/job-list.js';
+export type { JobExpression } from './schedule/planning/cron-disagreement.js';
+export type { JobDefinition, NamedRun, ScheduleEachOptions } from './schedule/runner/job-list.js';
 export { previewSchedule, type PreviewOptions, type SchedulePreview } from './schedule/preview.js';
 export { checkJobDefinition, scheduleEach, type ScheduledJobs } from './schedule/schedule-each.js';
-export { Schedules, type CancelOptions, type RetryOptions } from './schedule/schedules.js';
-export type { ScheduledRun, ScheduleOptions } from './schedule/settings.js';
-export type { JobProblem, JobRun, JobStatus } from './schedule/status.js';
+export { Schedules, type CancelOptions, type RetryOptions } from './schedule/admin/schedules.js';
+export type { ScheduledRun, ScheduleOptions } from './schedule/job-settings.js';
+export type { JobProblem, JobRun, JobStatus } from './schedule/admin/job-status.js';
 
 /** This process's instance of a job. Closing the client closes it too. */
 export interface ScheduledJob extends AsyncDisposable {

@@ -3,11 +3,11 @@ import type { Client } from '../client/api/client.js';
 import { invalidValue, jsonCodec, toCodec, type Codec, type StandardSchema } from '../client/typed-znode/codec.js';
 import { PersistentEphemeral } from './persistent-ephemeral.js';
 import { diagnosticsOf } from './internal/internals-of.js';
-import { mirrorPatiently } from './internal/lasting.js';
+import { mirrorPatiently } from './internal/retry.js';
 import { Listeners } from '../engine/shared/listeners.js';
 import type { MirrorNode } from '../base/api/mirror.js';
 import { checkArguments } from '../base/options/call-arguments.js';
-import { draftJson } from '../client/typed-znode/dropped-collections.js';
+import { draftJson } from '../client/typed-znode/json-draft.js';
 import { requirePath } from '../base/options/path.js';
 
 /** An instance of a service. */

@@ -5,7 +5,7 @@ import { makeError } from '../base/api/zkl-error.js';
 import type { Session } from '../client/api/session.js';
 import { INTERNALS } from '../client/internals.js';
 import { fakeInternals } from './fake-internals.js';
-import type { Turn } from '../engine/stream/stream-turns.js';
+import type { Turn } from '../engine/stream/connection/stream-lock-waiters.js';
 
 export const QUEUE_PATH = '/queue';
 

@@ -11,7 +11,7 @@ import { ERROR_CODES, type ErrorCode, type Reply } from '@zkl/wire';
 import { onTestFinished, vi } from 'vitest';
 import type { ClientLogFields, ClientOptions } from '../base/api/client-options.js';
 import { isZklError } from '../base/api/zkl-error.js';
-import { withResolvers } from '../base/signals/with-resolvers.js';
+import { withResolvers } from '../base/promises/with-resolvers.js';
 import type { Client } from '../client/api/client.js';
 import type { SessionOptions } from '../client/api/session.js';
 import { createClientOver } from '../client/create-client-over.js';

@@ -37,7 +37,7 @@ import {
 import { createServer as createHttp1Server } from 'node:http';
 import { createServer } from 'node:http2';
 import type { AddressInfo, Server, Socket } from 'node:net';
-import { withResolvers } from '../base/signals/with-resolvers.js';
+import { withResolvers } from '../base/promises/with-resolvers.js';
 import { toBigint } from '../base/zxid.js';
 import { TestTree } from './test-tree.js';
 

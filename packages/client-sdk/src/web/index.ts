@@ -3,7 +3,7 @@ import type { ClientOptions } from '../base/api/client-options.js';
 import { createWebClient } from './web-client.js';
 import { checkSetupArguments } from '../base/options/call-arguments.js';
 
-export * from '../surface.js';
+export * from '../common-exports.js';
 
 /**
  * Creates a client for browsers, based on `fetch`. It has the same API as the Node.js client, but

@@ -5,7 +5,7 @@ import { splitTelemetry } from '../engine/telemetry/open-telemetry.js';
 import { createWebClient } from './web-client.js';
 import { checkSetupArguments } from '../base/options/call-arguments.js';
 
-export * from '../surface.js';
+export * from '../common-exports.js';
 export type { TelemetryOptions };
 
 /**

@@ -24,7 +24,7 @@ import {
   isQuorum,
   type ServerState,
   type VoterSets,
-} from './recount.js';
+} from './assertion-quorums.js';
 import type { ServerId } from './server-id.js';
 import { compareZxid, formatZxid, ZXID_ZERO, type Zxid } from './zxid.js';
 

@@ -1,6 +1,6 @@
 import type { Block } from './block.js';
 import { endOf, weightOfAll } from './block.js';
-import type { BlockWindow } from './block-window.js';
+import type { BlockWindow } from './block-cache.js';
 import { dropFirst } from './drop-first.js';
 import { LinkWindow } from './link-window.js';
 import type { Standing } from './messages.js';

@@ -9,9 +9,9 @@ import {
   truncationFault,
   writeFault,
   zxidFault,
-} from '../node/log-arguments.js';
+} from '../node/log-store-checks.js';
 import type { HardState, LogRead, LogStore, LogWrite, RecoveredLog, SnapshotReader } from '../node/ports.js';
-import { splitSnapshot, type StateSnapshot } from '../node/snapshot-prefix.js';
+import { splitSnapshot, type StateSnapshot } from '../node/snapshot/snapshot-prefix.js';
 import { StoredMemberLists } from '../node/stored-member-lists.js';
 
 export interface MemoryLogStoreOptions {

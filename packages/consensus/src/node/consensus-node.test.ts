@@ -7,7 +7,7 @@ import { LoopbackNetwork, MemoryLogStore } from '../memory/index.js';
 import { ConsensusNode } from './consensus-node.js';
 import type { NodeStatus } from './node-status.js';
 import { splitOperations } from './payload.js';
-import type { ProposalOutcome } from './pending-writes.js';
+import type { ProposalOutcome } from './proposal/pending-writes.js';
 import type { PeerTransport, StateMachine } from './ports.js';
 import { systemClock } from './system-clock.js';
 import type { WorkEstimate } from './work-budget.js';

@@ -1,5 +1,5 @@
 import type { Block } from '../core/block.js';
-import { copyBlock, copyBytes, copyChunks } from './copies.js';
+import { copyBlock, copyBytes, copyChunks } from './defensive-copies.js';
 import type { Clock, StateMachine } from './ports.js';
 import { checkSnapshot, classOf } from './usage-checks.js';
 

@@ -3,7 +3,7 @@ import { compareZxid, ZXID_ZERO, type Zxid } from '../core/zxid.js';
 import type { Applier } from './applier.js';
 import { isSameAnnouncement, isSameList, membersStatusOf, type Announcement, type NodeStatus } from './node-status.js';
 import type { LogStore, RecoveredLog } from './ports.js';
-import type { Snapshots } from './snapshots.js';
+import type { Snapshots } from './snapshot/snapshots.js';
 
 /** The parts of a node that its status is computed from. */
 export interface StatusSource {

@@ -2,7 +2,7 @@ import { expect, it, type TestContext } from 'vitest';
 import { endOf, type Block } from '../core/block.js';
 import type { LoggedMemberList } from '../core/member-list.js';
 import { ZXID_ZERO } from '../core/zxid.js';
-import { encodeSnapshotPrefix } from '../node/snapshot-prefix.js';
+import { encodeSnapshotPrefix } from '../node/snapshot/snapshot-prefix.js';
 import { comparableBlock, digest, pattern, sampleMemberList } from './log-samples.js';
 import { joinBytes, type StoreFixture } from './log-store-fixture.js';
 

@@ -1,6 +1,6 @@
 import { expect, vi } from 'vitest';
 import type { Block } from '../core/block.js';
-import { copyBlock } from '../node/copies.js';
+import { copyBlock } from '../node/defensive-copies.js';
 import { joinOperations } from '../node/payload.js';
 import type { StateMachine } from '../node/ports.js';
 import {

@@ -26,7 +26,7 @@ const CONTENT_TYPES: Readonly<Record<string, string>> = {
 const withoutRecipeExports: esbuild.Plugin = {
   name: 'without recipe exports',
   setup: (build) =>
-    build.onLoad({ filter: /client-sdk.src.surface\.ts$/ }, ({ path }) => ({
+    build.onLoad({ filter: /client-sdk.src.common-exports\.ts$/ }, ({ path }) => ({
       contents: readFileSync(path, 'utf8').replace(/^export [^;]* from '\.\/recipes\/.*$/gm, ''),
       loader: 'ts',
     })),

@@ -1,15 +1,15 @@
 import { useEffect, useState } from 'preact/hooks';
 import { clock } from './format.js';
-import { Failures } from './ui/failures.js';
+import { Failures } from './ui/action-failures.js';
 import { Logo } from './ui/icon.js';
-import { leadership } from './frame/cluster-state.js';
-import { caller, identity, refusal } from './frame/connection.js';
-import { isProxied } from './frame/credentials.js';
+import { leadership } from './app-shell/cluster-state.js';
+import { caller, identity, refusal } from './app-shell/connection.js';
+import { isProxied } from './app-shell/credentials.js';
 import { Header } from './header.js';
-import { outage, type Outage } from './frame/heartbeat.js';
+import { outage, type Outage } from './app-shell/connection-heartbeat.js';
 import { PAGES } from './pages.js';
-import { route } from './frame/router.js';
-import { SignInDialog, SignInPage } from './frame/sign-in.js';
+import { route } from './app-shell/router.js';
+import { SignInDialog, SignInPage } from './sign-in.js';
 import { signOut } from './sign-out.js';
 
 const NEEDS_LINK = 'Open the link that zkl console has printed last. Each link works once.';

@@ -2,11 +2,11 @@ import { KeyRound, LogOut } from 'lucide';
 import { summarizeHealth } from './cluster/health.js';
 import { escapeControls } from './format.js';
 import { Icon, Logo } from './ui/icon.js';
-import { leadership, overview } from './frame/cluster-state.js';
-import { identity } from './frame/connection.js';
-import { isProxied } from './frame/credentials.js';
-import { outage } from './frame/heartbeat.js';
-import { linkTo } from './frame/links.js';
+import { leadership, overview } from './app-shell/cluster-state.js';
+import { identity } from './app-shell/connection.js';
+import { isProxied } from './app-shell/credentials.js';
+import { outage } from './app-shell/connection-heartbeat.js';
+import { linkTo } from './app-shell/view-links.js';
 import type { Page } from './pages.js';
 import { signOut } from './sign-out.js';
 

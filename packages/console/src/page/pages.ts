@@ -2,7 +2,7 @@ import { Activity, CalendarClock, FolderTree, Gauge, Lock, Network, Users, type 
 import type { ComponentType } from 'preact';
 import { ClusterPage } from './cluster/cluster-page.js';
 import { lazy } from './ui/lazy.js';
-import { mayInCluster, readableRoots } from './frame/connection.js';
+import { mayInCluster, readableRoots } from './app-shell/connection.js';
 
 export interface Page {
   /** The first segment of its address. */

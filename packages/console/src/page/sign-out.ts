@@ -1,5 +1,5 @@
 import { plural } from './format.js';
-import { forgetCredentials } from './frame/credentials.js';
+import { forgetCredentials } from './app-shell/credentials.js';
 import { draftPaths, setDraft } from './value/drafts.js';
 
 /** Asks before it removes anything, because the browser's own question would come too late. */

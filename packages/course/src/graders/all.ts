@@ -11,7 +11,7 @@ import { gradeRetry } from './retry.js';
 import { gradeSync } from './sync.js';
 import type { Stage } from './trial.js';
 
-export { gradeLink } from './link.js';
+export { gradeLink } from './lab-link.js';
 
 export const GRADERS: Readonly<Record<Exercise['file'], (seeds: number) => Stage[]>> = {
   'durable-on-quorum.ts': gradeChecker,

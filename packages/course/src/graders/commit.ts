@@ -1,5 +1,5 @@
 /** Exercise 2: a leader must commit neither too early nor too late. */
-import { parseMoment } from '../../../lab/src/run/moment.js';
+import { parseMoment } from '../../../lab/src/run/moment-link.js';
 import { Run } from '../../../lab/src/run/run.js';
 import { majorityOf, range, show, SIZES, zxid } from './notation.js';
 import { SceneServer } from './scene-server.js';

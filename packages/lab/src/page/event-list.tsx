@@ -1,4 +1,4 @@
-import { countUntil } from '../run/frame.js';
+import { countUntil } from '../run/recorded-frame.js';
 import type { PlayProps } from './use-lab.js';
 
 const LINES = 6;

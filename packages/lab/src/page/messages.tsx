@@ -1,5 +1,5 @@
 import { useLayoutEffect, useRef } from 'preact/hooks';
-import type { Lab } from './lab.js';
+import type { Lab } from './lab-state.js';
 import { Painter } from './painter.js';
 
 /** The messages in flight. They move in every frame, so they are drawn on a canvas. */

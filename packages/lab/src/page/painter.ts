@@ -1,4 +1,4 @@
-import type { Flight } from '../run/frame.js';
+import type { Flight } from '../run/recorded-frame.js';
 import { colourOf, placeOf, type Point } from './geometry.js';
 
 /** All lengths are in percent of the ring's width. A message leaves a server at its edge. */

@@ -1,10 +1,10 @@
 /** Maps a URL fragment to what the page shows. */
 import { PLANTED_BUGS } from '@zkl/simulator/core';
-import { allowOnly, BadLink, fieldsOf, parseMoment, TIME_MAX, wholeNumber, type Setup } from '../run/moment.js';
+import { allowOnly, BadLink, fieldsOf, parseMoment, TIME_MAX, wholeNumber, type Setup } from '../run/moment-link.js';
 import { FIRST_SCENE, Player } from '../run/player.js';
 import { switchesOf } from '../run/settings.js';
 import { slidesOf, type Slide } from '../run/slides.js';
-import { LESSONS } from '../words/lessons.js';
+import { LESSONS } from '../texts/lessons.js';
 
 export interface LessonRoute {
   readonly kind: 'lesson';

@@ -1,7 +1,7 @@
 import { capitalise } from '../run/phrases.js';
-import type { Lab } from './lab.js';
-import { Logs } from './logs.js';
-import { Ring } from './ring.js';
+import type { Lab } from './lab-state.js';
+import { Logs } from './server-logs.js';
+import { Ring } from './server-ring.js';
 import type { StoryRoute } from './route.js';
 
 /** Shows a scenario test as slides, each with a command, its output, and the cluster after it. */

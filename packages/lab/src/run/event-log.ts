@@ -1,5 +1,5 @@
 /** Describes the changes between two frames, for the event log. */
-import { isCut, isCutOff, linesOf, type Frame } from './frame.js';
+import { isCut, isCutOff, linesOf, type Frame } from './recorded-frame.js';
 import type { ServerView } from './server-view.js';
 import { commonLength, writesAfter } from './writes.js';
 import { nameWrites } from './phrases.js';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { parseMoment } from './moment.js';
+import { parseMoment } from './moment-link.js';
 import { Player } from './player.js';
 
 const open = (link: string): Player => new Player(parseMoment(link));

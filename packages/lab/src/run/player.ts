@@ -1,5 +1,5 @@
-import { countUntil, leadersOf, reachesQuorum, type Frame } from './frame.js';
-import { ACTIONS_MAX, formatMoment, TIME_MAX, type Command, type Moment } from './moment.js';
+import { countUntil, leadersOf, reachesQuorum, type Frame } from './recorded-frame.js';
+import { ACTIONS_MAX, formatMoment, TIME_MAX, type Command, type Moment } from './moment-link.js';
 import { Run } from './run.js';
 
 /** The opening scene: server 5 leads, five writes are committed, and the sixth is being sent. */

@@ -1,9 +1,9 @@
 import { PLANTED_BUGS, runSeed, stormFragment } from '@zkl/simulator/core';
 import { describe, expect, it } from 'vitest';
-import { headlineOf } from '../words/headline.js';
-import { FAULTS, pressOf, suggestMoves } from '../words/moves.js';
-import { quorumOf } from './frame.js';
-import { ACTIONS_MAX, BadLink, formatMoment, parseMoment, TIME_MAX } from './moment.js';
+import { headlineOf } from '../texts/headline.js';
+import { FAULTS, pressOf, suggestMoves } from '../texts/suggested-actions.js';
+import { quorumOf } from './recorded-frame.js';
+import { ACTIONS_MAX, BadLink, formatMoment, parseMoment, TIME_MAX } from './moment-link.js';
 import { FIRST_SCENE, Player } from './player.js';
 import { switchesOf } from './settings.js';
 import { letterOf } from './writes.js';

@@ -20,7 +20,7 @@ import {
   type Command,
   type ServerVerb,
   type Setup,
-} from './moment.js';
+} from './moment-link.js';
 import { Recorder, CLIENT_UNITS } from './recorder.js';
 import { CALM_DISK, settingsOf, SLOW_DISK, switchesOf } from './settings.js';
 

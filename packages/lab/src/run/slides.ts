@@ -1,6 +1,6 @@
 /** Plays a scenario test of packages/consensus/testdata, and makes a slide of each command. */
 import { Story } from '@zkl/consensus/testing';
-import { EMPTY_FRAME, linkKey, type Frame } from './frame.js';
+import { EMPTY_FRAME, linkKey, type Frame } from './recorded-frame.js';
 import { viewOf } from './server-view.js';
 import { Writes } from './writes.js';
 

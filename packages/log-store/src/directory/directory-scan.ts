@@ -14,7 +14,7 @@ import type { Disk } from '../disk/disk.js';
 import { LogStoreError, systemCodeOf } from '../base/errors.js';
 import { META_FILE, sequenceOf, snapshotZxidOf, TEMPORARY_SUFFIX } from '../base/format.js';
 import { type HardStateSlots, readHardState } from './hard-state-file.js';
-import type { LogMap } from '../log/log-map.js';
+import type { LogMap } from '../log/log-index.js';
 import { endsBefore, type LogScan, type ScanListener, scanLog } from '../log/log-scan.js';
 import { comparePosition } from '../log/segment-file.js';
 import { readSnapshotInfo, type SnapshotInfo, verifySnapshot } from '../snapshot/snapshot-file.js';

@@ -6,7 +6,7 @@ import { HARD_STATE_FILE } from '../base/format.js';
 import { readFrameBody, readFrameHeader } from '../log/frame.js';
 import { createHardState, HARD_STATE_ZERO, type HardStateRecord } from './hard-state-file.js';
 import type { LogFault, ScannedSegment } from '../log/log-scan.js';
-import type { LogMap } from '../log/log-map.js';
+import type { LogMap } from '../log/log-index.js';
 import type { SegmentFile } from '../log/segment-file.js';
 import type { DirectoryScan } from './directory-scan.js';
 

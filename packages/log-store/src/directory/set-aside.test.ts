@@ -3,7 +3,7 @@ import { BlockMaker } from '@zkl/consensus/testing';
 import { firstSeed, seedRange } from '@zkl/dev-tools/seeds';
 import { describe, expect, it } from 'vitest';
 import { DAMAGE_FILE } from '../base/format.js';
-import { LogMap } from '../log/log-map.js';
+import { LogMap } from '../log/log-index.js';
 import { MemoryDisk } from '../disk/memory-disk.js';
 import { readDamage } from './damage-file.js';
 import { readHardState } from './hard-state-file.js';

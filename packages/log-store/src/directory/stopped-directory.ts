@@ -13,7 +13,7 @@ import {
 import type { Disk } from '../disk/disk.js';
 import { invariant, LogStoreError } from '../base/errors.js';
 import { type FolderIdentity, readIdentity } from './identity.js';
-import { LogMap } from '../log/log-map.js';
+import { LogMap } from '../log/log-index.js';
 import { readFromDisk } from '../log/log-reader.js';
 import { nodeDisk } from '../disk/node-disk.js';
 import { Notes } from './notes-file.js';

@@ -15,7 +15,7 @@ import { SEGMENT_HEADER_BYTES } from '../base/format.js';
 import { decodeSegmentHeader } from './segment-header.js';
 import { comparePosition, type LogPosition, type SegmentFile } from './segment-file.js';
 import { type ScannedFrame, scanSegment, type SegmentTail } from './segment-scan.js';
-import type { LogMap } from './log-map.js';
+import type { LogMap } from './log-index.js';
 
 /**
  * The maximum padding for a segment file that is shorter than its header claims. It limits the

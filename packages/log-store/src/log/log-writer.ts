@@ -4,7 +4,7 @@ import type { Disk, DiskFile } from '../disk/disk.js';
 import { diskError, invariant, isDiskFull } from '../base/errors.js';
 import { CONTROL_RESERVE_BYTES, FRAME_HEADER_BYTES, SEGMENT_HEADER_BYTES } from '../base/format.js';
 import { bodyThatFits, encodeFrame, frameBytes, nextFrameAt } from './frame.js';
-import { GrowthPace } from './growth-pace.js';
+import { GrowthPace } from './preallocation-pacer.js';
 import { recordOf } from './record.js';
 import { createSegment, type LogPosition, type SegmentFile } from './segment-file.js';
 

@@ -1,6 +1,6 @@
 import type { Disk, DiskFile } from '../disk/disk.js';
 import { SEGMENT_HEADER_BYTES, TEMPORARY_SUFFIX, segmentName } from '../base/format.js';
-import type { GrowthPace } from './growth-pace.js';
+import type { GrowthPace } from './preallocation-pacer.js';
 import { encodeSegmentHeader, type SegmentHeader } from './segment-header.js';
 
 /** A segment of the log on disk. */

@@ -2,7 +2,7 @@
 /* eslint-disable */
 
 import type * as full from "../index.js";
-import { describeOutline } from "../outline.js";
+import { describeOutline } from "../descriptor-outline.js";
 
 export const LevelPlan = { UNSPECIFIED: 0, WAIT: 1, NOW: 2, HOLD: 3 } as const;
 export type LevelPlan = full.LevelPlan;

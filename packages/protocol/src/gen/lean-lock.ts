@@ -2,7 +2,7 @@
 /* eslint-disable */
 
 import type * as full from "../index.js";
-import { describeOutline } from "../outline.js";
+import { describeOutline } from "../descriptor-outline.js";
 
 
 const registry = /*@__PURE__*/ describeOutline({

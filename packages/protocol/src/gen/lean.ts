@@ -2,7 +2,7 @@
 /* eslint-disable */
 
 import type * as full from "../index.js";
-import { describeOutline } from "../outline.js";
+import { describeOutline } from "../descriptor-outline.js";
 
 export const Role = { UNSPECIFIED: 0, LOOKING: 1, FOLLOWING: 2, LEADING: 3 } as const;
 export type Role = full.Role;

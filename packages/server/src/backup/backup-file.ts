@@ -5,9 +5,9 @@ import { formatZxid, sameZxid, type Block } from '@zkl/consensus';
 import { ZnodeStateMachine, type ChangeHistory } from '@zkl/state-machine';
 import { DigestCheck } from './digest-check.js';
 import { FRAME, FrameWriter, openingOf, withFrames, type FrameReader } from './frames.js';
-import { beginBackup, encodeHead, type BackupHead } from './heads.js';
+import { beginBackup, encodeHead, type BackupHead } from './headers.js';
 import { joinRecords, splitRecords } from './records.js';
-import type { Moment } from './until.js';
+import type { Moment } from './restore-point.js';
 
 /** The parts of a backup file: its header, a snapshot, and the log blocks after the snapshot. */
 export interface BackupContent {

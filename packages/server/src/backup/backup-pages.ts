@@ -5,7 +5,7 @@ import type { ServerOptions } from '../options/resolve-options.js';
 import { VERSION } from '../base/version.js';
 import type { Membership } from '../replica/membership.js';
 import { encodeBackup } from './backup-file.js';
-import type { BackupHead } from './heads.js';
+import type { BackupHead } from './headers.js';
 
 /** Producing a page of this size blocks the event loop for well under a millisecond. */
 const PAGE_BYTES = 256 * 1024;

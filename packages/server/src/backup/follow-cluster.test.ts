@@ -5,7 +5,7 @@ import { FileTrace } from '@zkl/dev-tools/file-trace';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { corrupt, directoryOfTest, TestLog, uuidOf, writeBackup } from '../testing/test-backups.js';
 import { listFollowFiles } from './follow-files.js';
-import { FollowFolder } from './follow-folder.js';
+import { FollowFolder } from './follow-directory.js';
 import {
   followCluster,
   loadBackup,

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { compareZxid } from '@zkl/consensus';
 import { nudgeThreadPool } from '@zkl/log-store/internal';
 import { zxidToBigint } from '../base/zxid-codec.js';
-import { FollowFolder } from './follow-folder.js';
+import { FollowFolder } from './follow-directory.js';
 import type { LogAppender } from './log-file.js';
 import { checkSetupArguments } from '../base/setup-arguments.js';
 

@@ -4,7 +4,7 @@ import { compareZxid } from '@zkl/consensus';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { decodeBackup, encodeBackup } from './backup-file.js';
 import { FRAME, FrameWriter, openingOf, STANDARD_INPUT, type Frame } from './frames.js';
-import { beginLog, type BackupHead } from './heads.js';
+import { beginLog, type BackupHead } from './headers.js';
 import { loadBackup } from './load-backup.js';
 import { decodeLog } from './log-file.js';
 import { verifyBackup } from './verify-backup.js';

@@ -9,7 +9,7 @@ import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { inspectFollowFolder } from '../bin/inspect-follow.js';
 import { writeBackup } from '../testing/test-backups.js';
 import { followPath } from './follow-files.js';
-import { FollowFolder } from './follow-folder.js';
+import { FollowFolder } from './follow-directory.js';
 import { FRAME, FrameWriter, withFrames } from './frames.js';
 import { loadBackup } from './load-backup.js';
 import { LogAppender } from './log-file.js';

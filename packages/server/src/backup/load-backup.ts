@@ -17,10 +17,10 @@ import { decodeBackup, lastWriteIn, readBackupHead, type RestoredFile } from './
 import { DigestCheck } from './digest-check.js';
 import { isFollowFolder, listFollowFiles, logsAfter, type FollowFile, type FollowFiles } from './follow-files.js';
 import { withFrames } from './frames.js';
-import { beginLog } from './heads.js';
+import { beginLog } from './headers.js';
 import { decodeLog, type LogVisitor } from './log-file.js';
 import { searchFollowFiles } from './search-follow-files.js';
-import { isAfter, isEpochStart, momentOf, showMoment, writesWanted, type Until } from './until.js';
+import { isAfter, isEpochStart, momentOf, showMoment, writesWanted, type Until } from './restore-point.js';
 
 /** A restored state, and the header of the backup file that it is based on. */
 export interface LoadedBackup extends RestoredFile {

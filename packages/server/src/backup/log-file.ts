@@ -5,8 +5,8 @@ import { endOf, formatZxid, sameZxid, type Block, type Zxid } from '@zkl/consens
 import { renameFile, nodeDisk } from '@zkl/log-store';
 import { BackupError } from './backup-error.js';
 import { FRAME, FrameWriter, openingOf, withFrames, type FrameReader } from './frames.js';
-import { beginLog, encodeHead, type LogHead } from './heads.js';
-import { newerLevelIn } from './newer-level.js';
+import { beginLog, encodeHead, type LogHead } from './headers.js';
+import { newerLevelIn } from './level-too-new.js';
 import { splitRecords } from './records.js';
 
 /** Callbacks that receive the contents of a log file, in order. */

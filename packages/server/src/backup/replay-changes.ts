@@ -5,7 +5,7 @@ import { readBackupHead } from './backup-file.js';
 import { isFollowFolder, logsAfter, type FollowFiles } from './follow-files.js';
 import { listWhole, replayFrom } from './load-backup.js';
 import { searchFollowFiles } from './search-follow-files.js';
-import { momentOf, type Moment, type Until } from './until.js';
+import { momentOf, type Moment, type Until } from './restore-point.js';
 
 /**
  * The change history must hold the changes of one block. A block can delete every znode of the

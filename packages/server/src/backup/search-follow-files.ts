@@ -5,7 +5,7 @@ import { logsAfter, type FollowFile, type FollowFiles } from './follow-files.js'
 import { withFrames } from './frames.js';
 import { decodeLog } from './log-file.js';
 import { TimeSearch } from './time-search.js';
-import { showMoment } from './until.js';
+import { showMoment } from './restore-point.js';
 
 /**
  * Searches a directory of `zkl backup follow` for a time. It reads all logs, without applying them,

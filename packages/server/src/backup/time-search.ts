@@ -1,6 +1,6 @@
 import { compareZxid, endOf, type Block, type Zxid } from '@zkl/consensus';
 import { unusable } from './backup-error.js';
-import { showMoment, type Moment } from './until.js';
+import { showMoment, type Moment } from './restore-point.js';
 
 /** The ordinary difference between two clocks. */
 const SKEW_MS_MAX = 5_000;

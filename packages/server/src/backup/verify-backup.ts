@@ -4,9 +4,9 @@ import { unreadable, unusable } from './backup-error.js';
 import { backupsIn, decodeBackup, type RestoredFile } from './backup-file.js';
 import { isFollowFolder, logsAfter } from './follow-files.js';
 import { STANDARD_INPUT, withFrames } from './frames.js';
-import type { BackupHead } from './heads.js';
+import type { BackupHead } from './headers.js';
 import { listWhole, replayFrom, requireConfirmed } from './load-backup.js';
-import { momentOf, type Moment } from './until.js';
+import { momentOf, type Moment } from './restore-point.js';
 
 /** A range of restorable states: from the state in `head` up to `zxid`. */
 export interface VerifiedRange extends Moment {

@@ -3,7 +3,7 @@ import { moveDataAside } from '@zkl/log-store';
 import { OldServers } from '../backup/restore/old-servers.js';
 import { serveSources } from '../backup/restore/remote/serve-sources.js';
 import { restoreError } from '../backup/restore/restore-checks.js';
-import { ServerError } from '../base/server-error.js';
+import { ServerError } from '../base/errors/server-error.js';
 import type { ServerOptions } from '../options/resolve-options.js';
 import { addOptionFlags, loadOptionsAndWarn } from './option-flags.js';
 

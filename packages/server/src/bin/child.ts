@@ -1,13 +1,13 @@
 /** The child's side of a server in a child process. The other is `embedded/child-server.ts`. */
 import { deferred } from '../base/deferred.js';
-import { silentLogger, type Logger } from '../base/logger.js';
+import { silentLogger, type Logger } from '../base/logging/logger.js';
 import { forwardingLogger } from '../embedded/child-logs.js';
 import { VIEW_EVERY_MS, type Call, type FromChild, type ToChild } from '../embedded/child-messages.js';
-import { toPlainError } from '../embedded/plain-error.js';
-import { LocalServer } from '../local-server.js';
+import { toPlainError } from '../embedded/serialized-error.js';
+import { LocalServer } from '../lifecycle/local-server.js';
 import type { ServerOptions } from '../options/resolve-options.js';
-import { finishLoading } from './finish-loading.js';
-import { returnMemoryAfterDeletes } from './return-memory.js';
+import { finishLoading } from './preload-modules.js';
+import { returnMemoryAfterDeletes } from './gc-after-deletes.js';
 import { loadTelemetry, type LoadedTelemetry } from './telemetry-module.js';
 import { tuneV8 } from './tune-v8.js';
 

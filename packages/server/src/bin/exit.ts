@@ -1,7 +1,7 @@
 import { CommanderError } from 'commander';
 import { escapeControls } from '../base/escape-controls.js';
-import { pasteable } from '../base/pasteable.js';
-import { toServerError } from '../base/to-server-error.js';
+import { pasteable } from '../base/command-line/command-hints.js';
+import { toServerError } from '../base/errors/to-server-error.js';
 
 /**
  * Prints the error to standard error as `zkl-server: CODE: message`, and exits with the exit code

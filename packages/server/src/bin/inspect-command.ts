@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { formatZxid, type Zxid } from '@zkl/consensus';
 import { inspectFolder, type FolderInspection, type InspectedSegment, type InspectedSnapshot } from '@zkl/log-store';
 import { isFollowFolder } from '../backup/follow-files.js';
-import { EXIT_CODES, ServerError } from '../base/server-error.js';
+import { EXIT_CODES, ServerError } from '../base/errors/server-error.js';
 import { formatTable } from './format-table.js';
 import { inspectFollowFolder } from './inspect-follow.js';
 import { describeMemberList, recordPrinter } from './inspect-records.js';

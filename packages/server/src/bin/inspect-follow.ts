@@ -2,9 +2,9 @@ import { endOf, formatZxid, type Block, type MemberList } from '@zkl/consensus';
 import { readBackupHead } from '../backup/backup-file.js';
 import { listFollowFiles } from '../backup/follow-files.js';
 import { withFrames } from '../backup/frames.js';
-import { beginLog } from '../backup/heads.js';
+import { beginLog } from '../backup/headers.js';
 import { decodeLog } from '../backup/log-file.js';
-import { newerLevelIn } from '../backup/newer-level.js';
+import { newerLevelIn } from '../backup/level-too-new.js';
 import { restoreError } from '../backup/restore/restore-checks.js';
 import { describeMemberList, recordPrinter } from './inspect-records.js';
 

@@ -2,7 +2,7 @@
  * Entry point of the child process of `createServer({ childProcess: true })`. It ties the process
  * to the application before it takes the time to load the server.
  */
-import { enableCompileCache } from '../base/compile-cache.js';
+import { enableCompileCache } from '../base/process/compile-cache.js';
 import { provideToBase64 } from './to-base64.js';
 
 // A terminal, systemd and PM2 signal every process of an application. The application needs its

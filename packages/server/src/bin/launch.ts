@@ -9,7 +9,7 @@ import { provideToBase64 } from './to-base64.js';
 
 if (typeof zlib.crc32 === 'function') {
   provideToBase64();
-  const { enableCompileCache } = await import('../base/compile-cache.js');
+  const { enableCompileCache } = await import('../base/process/compile-cache.js');
   enableCompileCache();
   await import('./zkl-server.js');
 } else {

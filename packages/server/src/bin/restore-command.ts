@@ -1,6 +1,6 @@
 import { basename } from 'node:path';
 import { Option, type Command } from 'commander';
-import { pasteable } from '../base/pasteable.js';
+import { pasteable } from '../base/command-line/command-hints.js';
 import { idsOf } from '../options/members.js';
 import type { ServerOptions } from '../options/resolve-options.js';
 import { importZooKeeper, restore } from '../restore-server.js';

@@ -1,14 +1,14 @@
 import { isatty } from 'node:tty';
 import type { Command } from 'commander';
-import { DEVELOPMENT_VARIABLE, RESTARTS_AS_EXISTING_VARIABLE } from '../base/launcher-variables.js';
-import { createProcessLogger, type ProcessLogger } from '../base/logger.js';
-import { LocalServer } from '../local-server.js';
+import { DEVELOPMENT_VARIABLE, RESTARTS_AS_EXISTING_VARIABLE } from '../base/process/launcher-variables.js';
+import { createProcessLogger, type ProcessLogger } from '../base/logging/logger.js';
+import { LocalServer } from '../lifecycle/local-server.js';
 import type { LoadedOptions } from '../options/load-options.js';
 import { ZklServer } from '../zkl-server.js';
 import { exitWith } from './exit.js';
-import { finishLoading } from './finish-loading.js';
+import { finishLoading } from './preload-modules.js';
 import { addOptionFlags, loadProcessOptions } from './option-flags.js';
-import { returnMemoryAfterDeletes } from './return-memory.js';
+import { returnMemoryAfterDeletes } from './gc-after-deletes.js';
 import { loadTelemetry } from './telemetry-module.js';
 import { tuneV8 } from './tune-v8.js';
 

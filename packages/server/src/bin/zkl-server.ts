@@ -6,8 +6,8 @@
  */
 import { nudgeThreadPool } from '@zkl/log-store/internal';
 import { Command } from 'commander';
-import { pasteable } from '../base/pasteable.js';
-import { requireNode } from '../base/require-node.js';
+import { pasteable } from '../base/command-line/command-hints.js';
+import { requireNode } from '../base/process/require-nodejs.js';
 import { VERSION } from '../base/version.js';
 import { tuneV8 } from './tune-v8.js';
 import { addChartCommands } from './chart-commands.js';

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { silentLogger, type Logger } from '../base/logger.js';
+import { silentLogger, type Logger } from '../base/logging/logger.js';
 import { OptionError } from '../options/option-error.js';
 import { forwardingLogger, UNSENT_LINES_MAX, writeLine } from './child-logs.js';
 

@@ -1,5 +1,5 @@
-import type { LogFields, Logger } from '../base/logger.js';
-import { fromPlainError, sendable, toPlainError, type PlainError } from './plain-error.js';
+import type { LogFields, Logger } from '../base/logging/logger.js';
+import { fromPlainError, sendable, toPlainError, type PlainError } from './serialized-error.js';
 
 /** Bounds the child's memory while the application is blocked and reads nothing. */
 export const UNSENT_LINES_MAX = 10_000;

@@ -2,7 +2,7 @@ import type { ServerStatus } from '../api/services/cluster-service.js';
 import type { ServerOptions } from '../options/resolve-options.js';
 import type { ResyncOptions } from '../replica/resync.js';
 import type { LogLine } from './child-logs.js';
-import type { PlainError } from './plain-error.js';
+import type { PlainError } from './serialized-error.js';
 import type { ServerBackend } from './server-backend.js';
 
 /** How often the child sends its `View`. */

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { silentLogger } from '../base/logger.js';
+import { silentLogger } from '../base/logging/logger.js';
 import { monitorHost } from './host-monitor.js';
 
 beforeEach(() => void vi.useFakeTimers());

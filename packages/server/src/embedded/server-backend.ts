@@ -5,7 +5,7 @@
  * not do, because it shares the thread pool that writes the log.
  */
 import type { ServerStatus } from '../api/services/cluster-service.js';
-import type { ServerError } from '../base/server-error.js';
+import type { ServerError } from '../base/errors/server-error.js';
 import type { MemberAddress, Members } from '../options/members.js';
 import type { ServerOptions } from '../options/resolve-options.js';
 import type { ResyncOptions } from '../replica/resync.js';

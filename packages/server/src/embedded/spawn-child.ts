@@ -1,7 +1,7 @@
 import { fork, type ChildProcess } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { ServerError } from '../base/server-error.js';
-import { SERVER_NODE_FLAGS } from '../base/node-flags.js';
+import { ServerError } from '../base/errors/server-error.js';
+import { SERVER_NODE_FLAGS } from '../base/process/nodejs-flags.js';
 import { childProgram, packageName } from './child-program.js';
 
 /** Flags of Node.js that set a policy for TLS or DNS, or that are needed to find packages. */

@@ -1,6 +1,6 @@
 import { DURATION_BUCKETS_S, quietly, type TelemetryAttributes, type TelemetryMeter } from '@zkl/wire';
 import { Counter, Gauge, type Registry } from 'prom-client';
-import type { Durations } from '../base/durations.js';
+import type { Durations } from '../base/duration-histogram.js';
 
 /**
  * Exports all Prometheus metrics through an OpenTelemetry meter. Names and labels are unchanged, so

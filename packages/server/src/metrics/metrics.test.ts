@@ -3,7 +3,7 @@ import type * as PerfHooks from 'node:perf_hooks';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { idleMetrics } from '../reference/idle-metrics.js';
-import { Measures } from './measures.js';
+import { Measures } from './event-metrics.js';
 import { ServerMetrics } from './metrics.js';
 
 vi.mock('node:perf_hooks', async (original) => {

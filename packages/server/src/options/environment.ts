@@ -1,4 +1,4 @@
-import { RESTARTS_AS_EXISTING_VARIABLE } from '../base/launcher-variables.js';
+import { RESTARTS_AS_EXISTING_VARIABLE } from '../base/process/launcher-variables.js';
 import { describeOptions, variableOf, type OptionDescription } from './describe-options.js';
 import { hasFiles } from './existing-path.js';
 import { OptionError, type OptionProblem } from './option-error.js';

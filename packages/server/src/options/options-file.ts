@@ -1,7 +1,7 @@
 import { noBreakSpaceHint, yamlReason } from '@zkl/console/internal';
 import { parseYaml } from '@zkl/console/syntax';
 import { isNode, isScalar, visit, type Document } from 'yaml';
-import { readTextOnce } from '../base/read-text-file.js';
+import { readTextOnce } from '../base/files/read-text-file.js';
 import { describeOptions, type OptionDescription } from './describe-options.js';
 import { OptionError } from './option-error.js';
 import { fromText } from './option-text.js';

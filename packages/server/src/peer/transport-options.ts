@@ -1,5 +1,5 @@
 import type { ServerId } from '@zkl/consensus';
-import type { Logger } from '../base/logger.js';
+import type { Logger } from '../base/logging/logger.js';
 import type { MemberAddress } from '../options/members.js';
 import type { PeerAddress } from './connection/dial.js';
 import type { HandshakeHooks } from './connection/handshake.js';

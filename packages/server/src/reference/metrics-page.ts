@@ -1,4 +1,4 @@
-import { Measures } from '../metrics/measures.js';
+import { Measures } from '../metrics/event-metrics.js';
 import { ServerMetrics } from '../metrics/metrics.js';
 import { idleMetrics } from './idle-metrics.js';
 import { markdownTable } from './markdown-table.js';

@@ -1,6 +1,6 @@
 import { HISTORY_ID_BYTES } from '@zkl/wire';
-import { rejected, type Failure } from '../base/failure.js';
-import { hexOf } from './identity/ids.js';
+import { rejected, type Failure } from '../base/errors/failure.js';
+import { hexOf } from './generate-ids.js';
 
 /**
  * The committed cluster UUID of a server's data. Clients send it so that they never mix up two

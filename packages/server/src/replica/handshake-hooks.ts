@@ -4,9 +4,9 @@ import type { DigestChecker } from './digests/digest-checker.js';
 import type { TcpPeerTransport } from '../peer/tcp-peer-transport.js';
 import type { ClusterIdentity } from './identity/cluster-identity.js';
 import type { ForeignData } from './identity/foreign-data.js';
-import type { FeatureLevels } from './levels/feature-levels.js';
+import type { FeatureLevels } from './feature-levels/feature-levels.js';
 import type { DataIncarnations } from './members/data-incarnations.js';
-import type { Protections } from './protections.js';
+import type { Protections } from './members/required-protections.js';
 
 interface HandshakeParts {
   readonly identity: ClusterIdentity;

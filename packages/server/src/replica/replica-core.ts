@@ -1,6 +1,6 @@
 import type { ConsensusNode, LogStore } from '@zkl/consensus';
 import type { Result, ZnodeStateMachine } from '@zkl/state-machine';
-import type { Logger } from '../base/logger.js';
+import type { Logger } from '../base/logging/logger.js';
 import type { ServerOptions } from '../options/resolve-options.js';
 import type { TcpPeerTransport } from '../peer/tcp-peer-transport.js';
 import type { Membership } from './membership.js';

@@ -11,11 +11,11 @@ import type { TcpPeerTransport } from '../peer/tcp-peer-transport.js';
 import type { ClusterView } from './cluster-view.js';
 import type { DigestedState } from './digests/digested-state.js';
 import type { ClusterIdentity } from './identity/cluster-identity.js';
-import type { FeatureLevels } from './levels/feature-levels.js';
-import type { LevelGate } from './levels/level-gate.js';
+import type { FeatureLevels } from './feature-levels/feature-levels.js';
+import type { LevelGate } from './feature-levels/level-gate.js';
 import type { MemberComponents } from './members/compose-members.js';
 import type { Membership } from './membership.js';
-import type { Protections } from './protections.js';
+import type { Protections } from './members/required-protections.js';
 
 /** What the replica layer offers to the layers above it. */
 export interface Replica {

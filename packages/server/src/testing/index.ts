@@ -1,18 +1,18 @@
-import { silentLogger } from '../base/logger.js';
+import { silentLogger } from '../base/logging/logger.js';
 import type { CreateServerOptions } from '../create-server.js';
 import { resolveOptions } from '../options/resolve-options.js';
-import type { ServerDependencies } from '../server-dependencies.js';
+import type { ServerDependencies } from '../compose/server-dependencies.js';
 import { ZklServer } from '../zkl-server.js';
-import { adaptLogger } from '../base/application-logger.js';
+import { adaptLogger } from '../base/logging/application-logger.js';
 
 export type { CreateServerOptions } from '../create-server.js';
 export { refusalOf, type CallAnswer, type RpcCalls } from '../api/rpc/rpc-calls.js';
 export type { RpcStream, RpcStreamEvents } from '../api/rpc/rpc-stream.js';
 export type { ServerBounds } from '../coordination/server-bounds.js';
 export type { ServerOptions } from '../options/resolve-options.js';
-export type { OtherListener } from '../api/port/one-port.js';
+export type { OtherListener } from '../api/port/shared-port.js';
 export type { ServerStatus } from '../api/services/cluster-service.js';
-export type { ServerDependencies } from '../server-dependencies.js';
+export type { ServerDependencies } from '../compose/server-dependencies.js';
 export { bootstrapRestoredData } from '../backup/restore/bootstrap-restored-data.js';
 export { resolveOptions };
 export { restoreEpoch } from '../backup/restore/restore-epoch.js';

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import type { Message, PeerEvents, ServerId, Zxid } from '@zkl/consensus';
-import { silentLogger, type LogFields, type Logger } from '../base/logger.js';
-import { listenOnePort, type OnePort } from '../api/port/one-port.js';
+import { silentLogger, type LogFields, type Logger } from '../base/logging/logger.js';
+import { listenOnePort, type OnePort } from '../api/port/shared-port.js';
 import { PEER_MAGIC } from '../peer/frames/peer-magic.js';
 import { FRAME_LENGTH_BYTES } from '../peer/frames/frame.js';
 import { FrameCursor } from '../peer/frames/frame-cursor.js';

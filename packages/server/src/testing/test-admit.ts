@@ -1,8 +1,8 @@
 import { ZnodeStateMachine } from '@zkl/state-machine';
-import type { Client } from '../coordination/owners/owners.js';
-import { ReplicatedLimits } from '../coordination/owners/replicated-limits.js';
+import type { Client } from '../coordination/client-limits/owners.js';
+import { ReplicatedLimits } from '../coordination/client-limits/replicated-limits.js';
 import type { WriteRules } from '../coordination/request/admit-write.js';
-import { LevelGate } from '../replica/levels/level-gate.js';
+import { LevelGate } from '../replica/feature-levels/level-gate.js';
 import { testOwners } from './test-owners.js';
 
 const replicatedLimits = new ReplicatedLimits(new ZnodeStateMachine());

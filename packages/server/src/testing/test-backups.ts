@@ -8,7 +8,7 @@ import { encodeCommand, type Command } from '@zkl/wire';
 import { encodeBackup } from '../backup/backup-file.js';
 import { followPath } from '../backup/follow-files.js';
 import { FRAME, FrameWriter, openingOf } from '../backup/frames.js';
-import { encodeHead, type BackupHead, type LogHead } from '../backup/heads.js';
+import { encodeHead, type BackupHead, type LogHead } from '../backup/headers.js';
 import { joinRecords } from '../backup/records.js';
 
 export const MINUTE_MS = 60_000;

@@ -1,10 +1,10 @@
 import { compareZxid, joinOperations, systemClock, type Block, type RefusalReason, type Zxid } from '@zkl/consensus';
 import { MemoryLogStore } from '@zkl/consensus/memory';
 import { encodeCommand, type Command, type CommandTags, type Result } from '@zkl/wire';
-import { silentLogger, type Logger } from '../base/logger.js';
-import { composeReplica } from '../compose-replica.js';
+import { silentLogger, type Logger } from '../base/logging/logger.js';
+import { composeReplica } from '../compose/compose-replica.js';
 import { Coordination } from '../coordination/coordination.js';
-import { Owners, type Amounts } from '../coordination/owners/owners.js';
+import { Owners, type Amounts } from '../coordination/client-limits/owners.js';
 import type { ServerBounds } from '../coordination/server-bounds.js';
 import { secretHashOf } from '../coordination/session/session-access.js';
 import type { Propose } from '../coordination/session/session-endings.js';
@@ -12,7 +12,7 @@ import { OperationCounts } from '../coordination/stream/operation-counts.js';
 import { LoopStalls } from '../metrics/loop-stalls.js';
 import { resolveOptions } from '../options/resolve-options.js';
 import type { Replica } from '../replica/replica.js';
-import type { RunContext } from '../server-context.js';
+import type { RunContext } from '../compose/server-context.js';
 
 /** The secret of every session that `openSession` opens. */
 export const SECRET: Uint8Array = new Uint8Array(32);

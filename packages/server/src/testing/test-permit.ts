@@ -1,12 +1,12 @@
-import { silentLogger } from '../base/logger.js';
+import { silentLogger } from '../base/logging/logger.js';
 import { AuditLog } from '../security/audit-log.js';
 import { ANYONE } from '../security/auth/caller.js';
-import type { Trust } from '../security/auth/identify.js';
+import type { Trust } from '../security/auth/identify-caller.js';
 import { Permit } from '../security/auth/permit.js';
 import { Policy } from '../security/auth/policy.js';
 import { Refusals } from '../security/auth/refusals.js';
 import type { PathRight } from '../security/auth/rights.js';
-import { readToken } from '../security/auth/tokens.js';
+import { readToken } from '../security/auth/bearer-tokens.js';
 
 /** An anonymous client under an enforced policy that a unit test can change. */
 export interface TestPermit {

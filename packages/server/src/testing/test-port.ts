@@ -1,7 +1,7 @@
 import { request as httpRequest } from 'node:http';
 import { connect as http2Connect, type ClientHttp2Session } from 'node:http2';
 import { connect, type Socket } from 'node:net';
-import { listenOnePort, type ConnectionRefusal, type OnePort, type OnePortOptions } from '../api/port/one-port.js';
+import { listenOnePort, type ConnectionRefusal, type OnePort, type OnePortOptions } from '../api/port/shared-port.js';
 import type { PortLimits } from '../options/port-limits.js';
 
 const closers: (() => void | Promise<void>)[] = [];

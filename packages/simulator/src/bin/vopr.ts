@@ -4,10 +4,10 @@
  * comes from TigerBeetle's simulator.
  */
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { CORE_LEVEL } from '../core/level.js';
-import { NODE_LEVEL } from '../node/level.js';
-import { LevelCommand, type Flags } from '../shared/command.js';
-import { WORLD_LEVEL } from '../world/level.js';
+import { CORE_LEVEL } from '../core/simulation-level.js';
+import { NODE_LEVEL } from '../node/simulation-level.js';
+import { LevelCommand, type Flags } from '../shared/vopr-command.js';
+import { WORLD_LEVEL } from '../world/simulation-level.js';
 
 function wholeNumber(text: string): number {
   const value = Number(text);

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { runMany } from '../shared/run-many.js';
-import { CORE_LEVEL } from './level.js';
+import { CORE_LEVEL } from './simulation-level.js';
 
 it('a leader whose disk is exactly six times slower than the others may commit at its own pace', async () => {
   const { failures } = await runMany(CORE_LEVEL, { from: 2_082_001_769, seeds: 1, liveness: true });

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { runSeed as runInLab } from '../core-entry.js';
 import { testPlantedBugs } from '../testing/test-level.js';
-import { CORE_LEVEL, runMany } from './level.js';
+import { CORE_LEVEL, runMany } from './simulation-level.js';
 
 testPlantedBugs(CORE_LEVEL);
 

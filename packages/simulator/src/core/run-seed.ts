@@ -4,7 +4,7 @@
  */
 import { ALL_CHECKERS } from './checkers/all-checkers.js';
 import { CoreCluster } from './cluster.js';
-import type { Outcome, SeedRunner } from '../shared/level.js';
+import type { Outcome, SeedRunner } from '../shared/simulation-level.js';
 import { runSeedAtOnce, type RunOptions as Options, type RunResult as Result } from '../shared/run-seed.js';
 import { drawSettings, type Settings } from './settings.js';
 

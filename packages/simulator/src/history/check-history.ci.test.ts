@@ -2,10 +2,10 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { checkHistory } from './check-history.js';
 import { formatHistory, parseHistory } from './json-lines.js';
-import { performAndCompare } from './answers.js';
-import { divide, type Component } from './components.js';
+import { performAndCompare } from './compare-response.js';
+import { divide, type Component } from './independent-components.js';
 import { isAnswered, type Call } from './record.js';
-import { searchOrder } from './search.js';
+import { searchOrder } from './linearizability-search.js';
 import { TreeModel } from './tree-model.js';
 
 const path = '/k';

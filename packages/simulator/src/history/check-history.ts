@@ -5,17 +5,17 @@ import { checkUniqueZxids } from './checkers/unique-zxids.js';
 import { checkRealTime } from './checkers/real-time.js';
 import { checkSessions, type SeenEnd } from './checkers/sessions.js';
 import { checkWatches, type KnownChanges } from './checkers/watch-slices.js';
-import { divide, type Component } from './components.js';
-import { describeRecord } from './describe.js';
-import type { HistoryFault } from './fault.js';
+import { divide, type Component } from './independent-components.js';
+import { describeRecord } from './describe-record.js';
+import type { HistoryFault } from './violations.js';
 import { KnownZxids } from './known-zxids.js';
-import { Placement } from './placement.js';
+import { Placement } from './place-observations.js';
 import { isCall, isUnknown, isWrite, type Call, type HistoryRecord, type WatchRecord } from './record.js';
-import { replayComponent, type ReplayVerdict } from './replay.js';
+import { replayComponent, type ReplayVerdict } from './replay-on-model.js';
 import type { ScopeSnapshot } from './scope-snapshot.js';
-import { takenZxids } from './shown-writes.js';
-import { searchOrder } from './search.js';
-import { splitLists } from './split-lists.js';
+import { takenZxids } from './known-write-zxids.js';
+import { searchOrder } from './linearizability-search.js';
+import { splitLists } from './split-component.js';
 import { ancestorsOf, touchedBy } from './touched-keys.js';
 
 export interface CheckOptions {

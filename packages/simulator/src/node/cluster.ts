@@ -6,7 +6,7 @@ import { UNITS_PER_TICK } from '../shared/ticks.js';
 import type { Call } from '../history/record.js';
 import { SimulatedCluster } from '../shared/cluster.js';
 import { CommittedLog } from '../shared/committed-log.js';
-import type { Print } from '../shared/level.js';
+import type { Print } from '../shared/simulation-level.js';
 import type { Events } from '../shared/run-events.js';
 import { VirtualNetwork } from '../shared/virtual-network.js';
 import type { NodeChecker, NodeCheckerFactory, NodeView } from './checker.js';

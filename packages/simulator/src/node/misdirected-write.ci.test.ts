@@ -1,6 +1,6 @@
 import { MemoryDisk } from '@zkl/log-store';
 import { expect, it } from 'vitest';
-import { runNodeSeed } from './level.js';
+import { runNodeSeed } from './simulation-level.js';
 import { MisdirectedWrite } from './misdirected-write.js';
 
 const BEFORE = { epoch: 1, counter: 7 };

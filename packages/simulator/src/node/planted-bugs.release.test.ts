@@ -1,4 +1,4 @@
 import { testPlantedBugs } from '../testing/test-level.js';
-import { NODE_LEVEL } from './level.js';
+import { NODE_LEVEL } from './simulation-level.js';
 
 testPlantedBugs(NODE_LEVEL);

@@ -1,6 +1,6 @@
 import { Random } from '@zkl/testing/virtual-time';
 import { TICK_MS, UNITS_PER_TICK } from '../shared/ticks.js';
-import type { DrawOptions } from '../shared/level.js';
+import type { DrawOptions } from '../shared/simulation-level.js';
 import type { DiskTimes } from '../shared/simulated-disk.js';
 import { drawBandwidths } from '../shared/bandwidths.js';
 import type { NetworkSettings } from '../shared/virtual-network.js';

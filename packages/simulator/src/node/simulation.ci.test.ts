@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { testLevel } from '../testing/test-level.js';
-import { NODE_LEVEL, runNodeSeed } from './level.js';
+import { NODE_LEVEL, runNodeSeed } from './simulation-level.js';
 
 testLevel(NODE_LEVEL, {
   twice: [1, 22, 585],

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { CORE_LEVEL } from '../core/level.js';
-import { NODE_LEVEL } from '../node/level.js';
-import { WORLD_LEVEL } from '../world/level.js';
+import { CORE_LEVEL } from '../core/simulation-level.js';
+import { NODE_LEVEL } from '../node/simulation-level.js';
+import { WORLD_LEVEL } from '../world/simulation-level.js';
 import { runEvents, runEventsAtOnce } from './run-events.js';
 import { prepareSeed, runSeed } from './run-seed.js';
 

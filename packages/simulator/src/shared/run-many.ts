@@ -1,4 +1,4 @@
-import type { CommonSettings, Level, Outcome, Run } from './level.js';
+import type { CommonSettings, Level, Outcome, Run } from './simulation-level.js';
 import type { PlantedBug } from './planted-bug.js';
 import { runSeed, runSeedAtOnce, type RunOptions, type RunResult } from './run-seed.js';
 

@@ -1,5 +1,5 @@
 import { switchPlantedBugs } from './planted-switches.js';
-import type { CommonSettings, DrawOptions, Level, Outcome, Print, Run, SeedRunner } from './level.js';
+import type { CommonSettings, DrawOptions, Level, Outcome, Print, Run, SeedRunner } from './simulation-level.js';
 import { runEvents, runEventsAtOnce } from './run-events.js';
 
 export interface RunOptions<S> extends DrawOptions<S> {

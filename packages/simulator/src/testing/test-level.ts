@@ -1,7 +1,7 @@
 import { sample } from '@zkl/dev-tools/sample';
 import { firstSeed } from '@zkl/dev-tools/seeds';
 import { describe, expect, it } from 'vitest';
-import type { CommonSettings, Level, Outcome, Run } from '../shared/level.js';
+import type { CommonSettings, Level, Outcome, Run } from '../shared/simulation-level.js';
 import { describeAgain } from '../shared/report.js';
 import { runMany, searchFor } from '../shared/run-many.js';
 import { runSeed } from '../shared/run-seed.js';

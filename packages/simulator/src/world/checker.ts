@@ -2,7 +2,14 @@ import type { Block, LogWrite } from '@zkl/consensus';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
 import type { WatchStep } from '@zkl/client-sdk';
 import type { CommittedLog, SessionLifetime } from '../shared/committed-log.js';
-import type { CallRecord, HoldRecord, RecordedClient, SessionRecord, WatchRecord, WorkerRecord } from './records.js';
+import type {
+  CallRecord,
+  HoldRecord,
+  RecordedClient,
+  SessionRecord,
+  WatchRecord,
+  WorkerRecord,
+} from './checker-records.js';
 import type { WorldHistory } from './client-history.js';
 import type { MemberLists } from './members/member-lists.js';
 import type { WorldServer } from './server.js';

@@ -2,7 +2,7 @@ import type { WatchStep } from '@zkl/client-sdk';
 import type { HistoryRecord } from '../history/record.js';
 import type { CommittedLog } from '../shared/committed-log.js';
 import { textOf } from '../shared/committed-log.js';
-import type { WatchRecord } from './records.js';
+import type { WatchRecord } from './checker-records.js';
 
 /** The parent of the ephemeral znodes that simulated clients create. */
 const EPHEMERALS = '/e/';

@@ -6,7 +6,7 @@ import type { CommittedLog } from '../shared/committed-log.js';
 import type { ChannelHooks } from './channel-hooks.js';
 import { SimulatedChannel } from './simulated-channel.js';
 import type { CallServer } from './server-connection.js';
-import type { CallRecord, HoldRecord, SessionRecord, WatchRecord, WorkerRecord } from './records.js';
+import type { CallRecord, HoldRecord, SessionRecord, WatchRecord, WorkerRecord } from './checker-records.js';
 import type { WatchStep } from '@zkl/client-sdk';
 import { CLIENTS_FROM, type Party, type WorldNetwork } from './network.js';
 import type { WorldHistory } from './client-history.js';

@@ -1,6 +1,6 @@
 import type { SimulatedDisk } from '../shared/simulated-disk.js';
 import { Violation } from '../shared/violation.js';
-import { isFormatUnknown, PRESENT_RELEASE } from './releases.js';
+import { isFormatUnknown, PRESENT_RELEASE } from './simulated-releases.js';
 import type { WorldServerContext } from './server-context.js';
 import type { Misconfiguration } from './shared-options.js';
 

@@ -3,7 +3,7 @@ import type { Random } from '@zkl/testing/virtual-time';
 import type { SimulatedDisk } from '../shared/simulated-disk.js';
 import { WatchedLogStore, type LogStoreEvents } from '../shared/watched-log-store.js';
 import { plantInStore } from './planted-identity.js';
-import { PRESENT_RELEASE, PreviousReleaseStore } from './releases.js';
+import { PRESENT_RELEASE, PreviousReleaseStore } from './simulated-releases.js';
 import type { WorldSettings } from './settings.js';
 
 interface StoreParts {

@@ -2,9 +2,9 @@ import { Random } from '@zkl/testing/virtual-time';
 import { UNITS_PER_TICK } from '../shared/ticks.js';
 import { drawBandwidths } from '../shared/bandwidths.js';
 import type { DiskTimes } from '../shared/simulated-disk.js';
-import type { DrawOptions } from '../shared/level.js';
+import type { DrawOptions } from '../shared/simulation-level.js';
 import { drawLiveness, LIVENESS_SIZES, type LivenessSettings } from '../shared/liveness/settings.js';
-import { drawWorldBounds, USUAL_BOUNDS, type WorldBounds } from './bounds.js';
+import { drawWorldBounds, USUAL_BOUNDS, type WorldBounds } from './random-limits.js';
 import { drawWorldMembers, type WorldMemberSettings } from './members/settings.js';
 import type { WorldNetworkSettings } from './network.js';
 import { drawLeases, type LeaseSettings } from './lease-settings.js';
@@ -12,7 +12,7 @@ import { drawPartitions, type PartitionSettings } from './partition-settings.js'
 import { drawPermits, type PermitSettings } from './permit-settings.js';
 import { drawStaleWatch, type StaleWatchSettings } from './stale-watch-settings.js';
 import { drawZooKeeper, type ZooKeeperSettings } from './zookeeper/settings.js';
-import { drawWork, type WorkSettings } from './work-settings.js';
+import { drawWork, type WorkSettings } from './work-budget-settings.js';
 
 /** The relative probability of each kind of fault in a simulation of whole servers and clients. */
 export interface WorldFaultWeights {
@@ -88,7 +88,7 @@ export interface RollbackSettings {
   readonly idleMs: number;
 }
 
-/** The property on which a world concentrates. See `focus.ts`. */
+/** The property on which a world concentrates. See `session-focus-settings.ts`. */
 export type WorldFocus = 'deadlines' | 'slowClient';
 
 /**

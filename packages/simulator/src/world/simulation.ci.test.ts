@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { describeAgain } from '../shared/report.js';
 import { testLevel } from '../testing/test-level.js';
-import { seedsOf } from './focus.js';
-import { runWorldSeed, WORLD_LEVEL, type RunWorldOptions } from './level.js';
+import { seedsOf } from './session-focus-settings.js';
+import { runWorldSeed, WORLD_LEVEL, type RunWorldOptions } from './simulation-level.js';
 
 testLevel(WORLD_LEVEL, {
   twice: [14, 22],

@@ -1,6 +1,6 @@
 import { Random, type Machine } from '@zkl/testing/virtual-time';
 import { LEVEL_MAX } from '@zkl/wire';
-import { firstReleaseFor, PRESENT_RELEASE, PREVIOUS_RELEASE } from './releases.js';
+import { firstReleaseFor, PRESENT_RELEASE, PREVIOUS_RELEASE } from './simulated-releases.js';
 import type { WorldFaults } from './faults.js';
 import type { WorldServer } from './server.js';
 import type { WorldSettings } from './settings.js';

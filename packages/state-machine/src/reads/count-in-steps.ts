@@ -1,6 +1,6 @@
 import { PATH_BYTES_MAX, writeUtf8 } from '@zkl/wire';
 import { COUNT_NODES_MAX } from '../limits.js';
-import type { CountAnswer, ReadError } from '../reads.js';
+import type { CountAnswer, ReadError } from '../read-answers.js';
 import type { ColumnStore } from '../store/column-store.js';
 import type { ChangeTail, ReadSteps } from './change-tail.js';
 import { notFound, type TreeReader } from './tree-reader.js';

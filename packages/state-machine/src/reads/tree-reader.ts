@@ -1,6 +1,13 @@
 import { type Name, PATH_BYTES_MAX, PathScanner, utf8Length, writeUtf8 } from '@zkl/wire';
 import { PAGE_BYTES_DEFAULT, PAGE_CHILDREN_DEFAULT, PAGE_CHILDREN_MAX } from '../limits.js';
-import type { ChildEntry, ChildrenAnswer, ChildrenOptions, ExistsAnswer, NodeAnswer, ReadError } from '../reads.js';
+import type {
+  ChildEntry,
+  ChildrenAnswer,
+  ChildrenOptions,
+  ExistsAnswer,
+  NodeAnswer,
+  ReadError,
+} from '../read-answers.js';
 import { NO_SLOT } from '../store/slot-index.js';
 import type { ZnodeStore } from '../store/znode-store.js';
 

@@ -45,7 +45,7 @@ import {
   RULES_RESTORED,
   SnapshotDamagedError,
 } from './snapshot-format.js';
-import { arePossible, pick, type ClusterRules } from '../rules/rules.js';
+import { arePossible, pick, type ClusterRules } from '../writes/cluster-rules.js';
 import type { DigestLanes } from '../store/hash.js';
 import { SESSION_WORDS } from '../store/session-table.js';
 import { NO_SLOT } from '../store/slot-index.js';

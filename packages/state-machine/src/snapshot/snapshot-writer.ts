@@ -3,7 +3,7 @@ import { ChunkWriter } from './chunk-writer.js';
 import * as c from '../exactly-once/client-table.js';
 import type { StoredAcl } from '../store/acl-table.js';
 import * as f from '../store/node-fields.js';
-import type { ClusterRules } from '../rules/rules.js';
+import type { ClusterRules } from '../writes/cluster-rules.js';
 import { SAVED as SESSION_SAVED, SESSION_WORDS } from '../store/session-table.js';
 import {
   CLIENT_WORDS,

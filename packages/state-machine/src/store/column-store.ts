@@ -14,7 +14,7 @@ import { ChildOrder } from './child-order.js';
 import { CopyPool } from './copy-pool.js';
 import { finish } from './hash.js';
 import * as f from './node-fields.js';
-import { NodeExtras } from './node-extras.js';
+import { NodeExtras } from './znode-lifetimes.js';
 import { NodeTable } from './node-table.js';
 import { QuotaTable } from './quota-table.js';
 import { assertSameSlot, type Journal, type RemovedNode } from './removed-node.js';

@@ -1,4 +1,4 @@
-import { PLACE, type ExtraTable } from './extra-table.js';
+import { PLACE, type ExtraTable } from './lifetime-table.js';
 
 const FIRST_CAPACITY = 64;
 

@@ -12,7 +12,7 @@ import {
 } from '@zkl/wire';
 import { withQuotaMark } from '@zkl/wire/internal';
 import type { CommittedBlock } from '../committed-block.js';
-import type { TtlClock } from '../reads.js';
+import type { TtlClock } from '../read-answers.js';
 import { ZnodeStateMachine, type ZnodeStateMachineOptions } from '../znode-state-machine.js';
 
 /** A command with its optional tags, as tests pass it to a `Feeder`. */

@@ -261,7 +261,7 @@ export class Model {
       case 'exists':
         return { kind: 'existed', zxid, stat: node?.stat };
       case 'advanceSequence':
-        throw new Error('the model has no advanceSequence: see rules/sequences.test.ts');
+        throw new Error('the model has no advanceSequence: see writes/sequences.test.ts');
       case 'checkAbsent':
         return node === undefined ? { kind: 'ok', zxid } : refuse('NODE_EXISTS');
       case 'get':

@@ -12,7 +12,7 @@ import type { FaultInjector, Target } from './faults.js';
 import { isAssertion } from './is-assertion.js';
 import { simulatedPool } from './postgres.js';
 import { ProcessExit } from './process-globals.js';
-import { remote, sender } from './remote.js';
+import { remote, sender } from './remote-call.js';
 import { ScheduledProcess, type Scheduler } from './scheduler.js';
 import { checkSetupArguments } from '../setup-arguments.js';
 

@@ -3,7 +3,7 @@
  */
 import { replace, type Sources } from '../virtual-time/virtual-globals.js';
 import { running } from './scheduler.js';
-import { wrap } from './wrap.js';
+import { wrap } from './wrap-builtins.js';
 
 type Zoned = Record<'toPlainDateTime' | 'toPlainDate' | 'toPlainTime', () => unknown>;
 interface TemporalApi {

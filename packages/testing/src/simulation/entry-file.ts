@@ -8,8 +8,8 @@ import { runInThisContext } from 'node:vm';
 import { TestClusterError } from '../errors.js';
 import type { RunOptions } from './api.js';
 import { bundle, type External, type Host } from './bundle.js';
-import { check } from './check.js';
-import { captureOutput } from './output.js';
+import { check } from './check-argument.js';
+import { captureOutput } from './capture-output.js';
 import { context, type ScheduledProcess } from './scheduler.js';
 import { addSourceMap } from './source-maps.js';
 

@@ -5,7 +5,7 @@ import { CALL_FAULTS, type FaultKind } from './api.js';
 import { responseTypeOf, type PointType } from './call-profile.js';
 import { describeCall, type CallDescription, type SiteCoverage } from './call-sites.js';
 import type { ScheduledProcess, Scheduler } from './scheduler.js';
-import type { Targeting } from './targeting.js';
+import type { Targeting } from './fault-targeting.js';
 
 /** The faults of a run by number, each with the call that triggered it, such as `write#2`. */
 export type Injected = ReadonlyMap<number, string>;

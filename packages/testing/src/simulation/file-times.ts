@@ -4,10 +4,10 @@
  */
 import fs, { type BigIntStats, type Stats } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
-import { noteRealValue } from './real-values.js';
+import { noteRealValue } from './unsimulated-values.js';
 import { context, running, type ScheduledProcess, type Scheduler } from './scheduler.js';
 import { siteOf } from './trace.js';
-import { mapResult, wrap, type Wrapper } from './wrap.js';
+import { mapResult, wrap, type Wrapper } from './wrap-builtins.js';
 
 type Times = Record<'atime' | 'mtime' | 'ctime' | 'birthtime', number>;
 

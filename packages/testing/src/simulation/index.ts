@@ -1,13 +1,13 @@
 import { syncBuiltinESMExports } from 'node:module';
 import { installFileTimes } from './file-times.js';
-import { installGuards } from './guards.js';
-import { installKeys } from './keys.js';
-import { installLoad } from './load.js';
+import { installGuards } from './escape-guards.js';
+import { installKeys } from './seeded-keys.js';
+import { installLoad } from './idle-cpu.js';
 import { installNodeGlobals } from './node-globals.js';
-import { installOutput } from './output.js';
+import { installOutput } from './capture-output.js';
 import { installProcessGlobals } from './process-globals.js';
-import { installRealValues } from './real-values.js';
-import { installRunnerImports } from './runner-imports.js';
+import { installRealValues } from './unsimulated-values.js';
+import { installRunnerImports } from './vitest-imports.js';
 import { installThreadPool } from './thread-pool.js';
 
 export type {

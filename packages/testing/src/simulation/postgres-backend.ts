@@ -7,7 +7,7 @@
  */
 import { TestClusterError } from '../errors.js';
 import type { PostgresPool } from './api.js';
-import type { Perform } from './remote.js';
+import type { Perform } from './remote-call.js';
 import type { ScheduledProcess } from './scheduler.js';
 import { show } from './trace.js';
 

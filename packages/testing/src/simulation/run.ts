@@ -3,7 +3,7 @@ import { CLIENTS } from '../memory-network.js';
 import { startTestCluster, type TestCluster } from '../test-cluster.js';
 import { FAULT_KINDS, type Scenario, type SimulatedProcess, type SimulateOptions, type Simulation } from './api.js';
 import { Application } from './application.js';
-import { check } from './check.js';
+import { check } from './check-argument.js';
 import { FaultInjector, type FaultOptions } from './faults.js';
 import { rejectFakeTimers } from './node-globals.js';
 import { startJobs, type JobPlan } from './scheduled-jobs.js';

@@ -1,8 +1,8 @@
 import { TestClusterError } from '../errors.js';
 import type { Scenario, SimulateOptions, SimulateResult } from './api.js';
 import { SiteCoverage } from './call-sites.js';
-import { check } from './check.js';
-import { realValuesOf } from './real-values.js';
+import { check } from './check-argument.js';
+import { realValuesOf } from './unsimulated-values.js';
 import type { Run } from './run.js';
 import { running } from './scheduler.js';
 import { SeedRunner, type Replay } from './seed-runner.js';

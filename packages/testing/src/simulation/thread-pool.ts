@@ -4,7 +4,7 @@ import type { Transform } from 'node:stream';
 import zlib from 'node:zlib';
 import type { ScheduledProcess } from './scheduler.js';
 import { siteOf } from './trace.js';
-import { wrap, type Call, type Wrapper } from './wrap.js';
+import { wrap, type Call, type Wrapper } from './wrap-builtins.js';
 
 const WITH_CALLBACK = [
   'argon2',

@@ -1,9 +1,16 @@
 import fc from 'fast-check';
-import type { Acl } from '../acl.js';
-import type { Command, Compare, CreateCommand, CreateMode, TransactionOperation, WriteGuard } from '../commands.js';
+import type { Acl } from '../acl/acl.js';
+import type {
+  Command,
+  Compare,
+  CreateCommand,
+  CreateMode,
+  TransactionOperation,
+  WriteGuard,
+} from '../commands/commands.js';
 import { ERROR_CODE_NAMES } from '../error-codes.js';
-import type { OperationResult, Result } from '../results.js';
-import { LEVEL_PLANS, type RuleCommand } from '../rule-commands.js';
+import type { OperationResult, Result } from '../replies/results.js';
+import { LEVEL_PLANS, type RuleCommand } from '../commands/cluster-commands.js';
 import { ZXID_ZERO } from '../stat.js';
 
 /** Values of every shape that the layouts carry, for property tests. */

@@ -1,5 +1,5 @@
 import { decodeReplies, PERMISSION_READ, type Acl, type Zxid } from '@zkl/wire';
-import type { AttachedSession, Link } from '../host.js';
+import type { AttachedSession, Link } from '../host-interface.js';
 import { JuteError, type JuteReader } from '../jute.js';
 import { AuthIds } from '../operations/auth-ids.js';
 import { EMPTY, type ClientContext, type Response } from '../operations/client-context.js';

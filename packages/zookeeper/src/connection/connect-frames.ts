@@ -1,6 +1,6 @@
 // The first frame in each direction.
 import { compareZxids, ZXID_ZERO } from '@zkl/wire';
-import type { AttachedSession, ConnectRequest } from '../host.js';
+import type { AttachedSession, ConnectRequest } from '../host-interface.js';
 import type { JuteReader, JuteWriter } from '../jute.js';
 import type { Runtime } from '../runtime.js';
 

@@ -1,4 +1,4 @@
-import type { AttachedSession, ClientSocket, Link, LinkEvents, PartialFrame } from '../host.js';
+import type { AttachedSession, ClientSocket, Link, LinkEvents, PartialFrame } from '../host-interface.js';
 import { JuteError } from '../jute.js';
 import { ClientSession, type SessionConnection } from './client-session.js';
 import {

@@ -1,5 +1,5 @@
 import { ZXID_ZERO, type Zxid } from '@zkl/wire';
-import type { ClientSocket, Delivery } from '../host.js';
+import type { ClientSocket, Delivery } from '../host-interface.js';
 import { JuteWriter } from '../jute.js';
 import { ERROR } from '../protocol.js';
 import { EventCursor, PendingEvents, type AdmitEvent } from '../watches/event-log.js';

@@ -1,10 +1,10 @@
 import type { ByteWriter } from '@zkl/wire';
-import type { ClientSocket, Host } from '../host.js';
+import type { ClientSocket, Host } from '../host-interface.js';
 import type { FrontEndLimits } from '../limits.js';
 import type { Counters } from '../stats.js';
 import type { ThrottledLog } from '../throttled-log.js';
 import type { WatchTable } from '../watches/watch-table.js';
-import type { Overtakes } from './overtakes.js';
+import type { Overtakes } from './overtake-limit.js';
 
 /** What the connections of one front end share. */
 export interface SharedState {

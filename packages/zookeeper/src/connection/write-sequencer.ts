@@ -1,5 +1,5 @@
 import { appendOperation, appendWrite, type Reply } from '@zkl/wire';
-import type { AttachedSession } from '../host.js';
+import type { AttachedSession } from '../host-interface.js';
 import type { ClientContext } from '../operations/client-context.js';
 import { errorNumber } from '../operations/error-numbers.js';
 import { Fifo } from './fifo.js';

@@ -17,7 +17,7 @@ import {
 } from '@zkl/wire';
 import { keyOf, MISSING_ACL, type DataTree } from './data-tree.js';
 import { hex, ImportError, USE_OTHER_FILES } from './import-error.js';
-import { secretHashOf, specialLifetime } from './owners.js';
+import { secretHashOf, specialLifetime } from './ephemeral-owner.js';
 import { isBelowSystemZnode } from './tree-digest.js';
 
 const EXAMPLES_MAX = 3;

@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import { ZXID_ZERO, type Zxid } from '@zkl/wire';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { sessionPassword } from './owners.js';
+import { sessionPassword } from './ephemeral-owner.js';
 import { readZooKeeperData, type ReadOptions, type ZooKeeperData } from './read-zookeeper-data.js';
 import {
   encodeLog,

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { OP } from '../protocol.js';
 import type { DataFile } from './data-files.js';
 import { DataTree } from './data-tree.js';
-import { CONTAINER_OWNER } from './owners.js';
+import { CONTAINER_OWNER } from './ephemeral-owner.js';
 import { replayFiles } from './replay.js';
 import { decodeSnapshot } from './snapshot-file.js';
 import { encodeLog, encodeSnapshot, memoryFile, numbered, TIME_MS, txn, zxid } from '../testing/test-files.js';

@@ -4,7 +4,7 @@ import { JuteReader } from '../jute.js';
 import { OP } from '../protocol.js';
 import { keyOf, newStat, readTime, type DataTree } from './data-tree.js';
 import { FormatError } from './import-error.js';
-import { CONTAINER_OWNER, ownerOfTtl } from './owners.js';
+import { CONTAINER_OWNER, ownerOfTtl } from './ephemeral-owner.js';
 
 /** The version of the digest that ZooKeeper 3.6 to 3.9 append to each transaction. */
 export const DIGEST_VERSION = 2;

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { aclPermissions, normalizeAcl, OPEN_ACL, SUPER_AUTH_ID, type Acl, type AuthId } from '@zkl/wire';
-import type { Link } from '../host.js';
+import type { Link } from '../host-interface.js';
 import type { JuteReader } from '../jute.js';
 
 /** Every write carries the connection's auth IDs, so their size is limited. */

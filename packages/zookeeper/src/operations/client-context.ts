@@ -1,5 +1,5 @@
 import type { ReadSteps } from '@zkl/state-machine';
-import type { Link } from '../host.js';
+import type { Link } from '../host-interface.js';
 import type { JuteWriter } from '../jute.js';
 import type { Watcher, WatchIndex } from '../watches/watch-index.js';
 import type { AuthIds } from './auth-ids.js';

@@ -18,7 +18,7 @@ import { digestUser } from './auth-ids.js';
 import type { ClientContext, Read, Response } from './client-context.js';
 import { errorNumber } from './error-numbers.js';
 import { readMultiHeader, writeMultiEnd, writeMultiError, writeMultiHeader } from './multi-frames.js';
-import { isLarge, Preload, type ReadPart } from './preload.js';
+import { isLarge, Preload, type ReadPart } from './preload-large-read.js';
 import { isSystemPath, SYSTEM_ACL, SYSTEM_NAME, SYSTEM_ZNODES, systemZnode, visibleStat } from '../system-znodes.js';
 import { decodeWatchRequest } from './watch-requests.js';
 

@@ -1,7 +1,7 @@
 import { ChangeHistory, OrderingBarriers, ZnodeStateMachine } from '@zkl/state-machine';
 import { ByteWriter, encodeCommand, LEVEL_OF_ZOOKEEPER, type Command, type Result, type Zxid } from '@zkl/wire';
 import { FrontEnd } from '../front-end.js';
-import type { Delivery, Host, HostLogger, HostStatus, LinkEvents, PartialFrame } from '../host.js';
+import type { Delivery, Host, HostLogger, HostStatus, LinkEvents, PartialFrame } from '../host-interface.js';
 import type { FrontEndLimits } from '../limits.js';
 import { GLOBAL_RUNTIME, type Runtime } from '../runtime.js';
 import { MemoryLink } from './memory-link.js';

@@ -19,7 +19,7 @@ import {
   type SingleReply,
 } from '@zkl/wire';
 import type { ChangeTail, OrderingBarriers, ReadSteps, ZnodeStateMachine } from '@zkl/state-machine';
-import type { ConnectRequest, Link, LinkEvents, LinkQuery } from '../host.js';
+import type { ConnectRequest, Link, LinkEvents, LinkQuery } from '../host-interface.js';
 import type { Runtime } from '../runtime.js';
 
 /** What a link needs from its `MemoryHost`. */

@@ -1,5 +1,5 @@
 import { EventEmitter } from 'node:events';
-import type { ClientSocket } from '../host.js';
+import type { ClientSocket } from '../host-interface.js';
 import { RawClient } from './raw-client.js';
 
 /** The server's end of a connection in memory, with a `RawClient` at the other end. */

@@ -1,5 +1,5 @@
 import { PATH_BYTES_MAX } from '@zkl/wire';
-import type { Link } from '../host.js';
+import type { Link } from '../host-interface.js';
 import type { FrontEndLimits } from '../limits.js';
 import type { Runtime } from '../runtime.js';
 import type { PendingEvents } from './event-log.js';

@@ -1,5 +1,5 @@
 import { ChangeView } from '@zkl/state-machine';
-import type { Host } from '../host.js';
+import type { Host } from '../host-interface.js';
 import type { FrontEndLimits } from '../limits.js';
 import { EVENT } from '../protocol.js';
 import { isSystemPath } from '../system-znodes.js';

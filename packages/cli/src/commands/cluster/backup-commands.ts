@@ -1,13 +1,13 @@
 import type { SavedBackup } from '@zkl/client-sdk/backup';
 import type { FollowEvent, VerifiedRange } from '@zkl/server/backup';
-import { showLines } from '../../output/bytes.js';
+import { showLines } from '../../output/format-value.js';
 import { CommandError, EXIT_FAILED, UsageError } from '../../output/explain-error.js';
 import type { Output } from '../../output/output.js';
-import { formatZxid, hexZxid } from '../../base/zxid.js';
+import { formatZxid, hexZxid } from '../../base/format-zxid.js';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
 import type { OptionValues } from '../../framework/option-values.js';
 import { callOptions, type Context } from '../../framework/context.js';
-import { duration, integerIn } from '../../framework/option-parsers.js';
+import { duration, integerIn } from '../../framework/arguments/option-parsers.js';
 
 const YEAR_MS = 365 * 86_400_000;
 /** Larger than the largest log block that any server configuration allows. */

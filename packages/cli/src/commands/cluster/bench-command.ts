@@ -6,7 +6,7 @@ import { formatTable } from '../../output/table.js';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
 import type { OptionValues } from '../../framework/option-values.js';
 import type { Context } from '../../framework/context.js';
-import { consistency, integerIn } from '../../framework/option-parsers.js';
+import { consistency, integerIn } from '../../framework/arguments/option-parsers.js';
 
 const benchOptions = [
   {

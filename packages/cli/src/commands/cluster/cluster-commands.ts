@@ -1,20 +1,20 @@
-import { CLUSTER_SIZE_MAX } from '../../cluster/cluster-size.js';
-import { rememberedHint } from '../../cluster/config-file.js';
-import type { MemberStatus } from '../../cluster/member-status.js';
-import type { ProcessCluster } from '../../cluster/process-cluster.js';
-import { sizeOf } from '../../cluster/exit-meaning.js';
-import { followLog, readLogTail } from '../../cluster/server-log.js';
-import { startProcessCluster } from '../../cluster/start-process-cluster.js';
+import { CLUSTER_SIZE_MAX } from '../../local-cluster/cluster-size.js';
+import { rememberedHint } from '../../local-cluster/config/config-file.js';
+import type { MemberStatus } from '../../local-cluster/members/member-status.js';
+import type { ProcessCluster } from '../../local-cluster/process-cluster.js';
+import { sizeOf } from '../../local-cluster/startup-errors.js';
+import { followLog, readLogTail } from '../../local-cluster/process/server-log.js';
+import { startProcessCluster } from '../../local-cluster/start-process-cluster.js';
 import { CommandError } from '../../output/explain-error.js';
 import type { ServerRow } from '../../output/server-row.js';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
-import { spellHint } from '../../framework/command-line.js';
+import { spellHint } from '../../framework/hints/spell-command.js';
 import type { OptionValues } from '../../framework/option-values.js';
 import { consoleHint } from './console-command.js';
 import type { Context } from '../../framework/context.js';
 import { showMembers, unpinFrom } from './member-commands.js';
-import { integerIn, serverId } from '../../framework/option-parsers.js';
-import { showRows } from './session-commands.js';
+import { integerIn, serverId } from '../../framework/arguments/option-parsers.js';
+import { showRows } from './connect-command.js';
 
 /** A row of the table for one member. */
 export function rowOf({ id, address, pid, status, memberList, process, error }: MemberStatus): ServerRow {

@@ -1,13 +1,13 @@
-import { type CatchUp, describeCatchUp, restartAndCatchUp } from '../../cluster/catch-up.js';
-import { type FailoverEvent, killLeader } from '../../cluster/failover.js';
-import type { ProcessCluster } from '../../cluster/process-cluster.js';
+import { type CatchUp, describeCatchUp, restartAndCatchUp } from '../../local-cluster/catch-up.js';
+import { type FailoverEvent, killLeader } from '../../local-cluster/failover.js';
+import type { ProcessCluster } from '../../local-cluster/process-cluster.js';
 import { CommandError, UsageError } from '../../output/explain-error.js';
-import { jsonZxid } from '../../output/facts.js';
+import { jsonZxid } from '../../output/result-metadata.js';
 import type { Style } from '../../output/style.js';
-import { formatZxid, hexZxid } from '../../base/zxid.js';
+import { formatZxid, hexZxid } from '../../base/format-zxid.js';
 import type { CommandSpec } from '../../framework/command.js';
 import type { Context } from '../../framework/context.js';
-import { serverId } from '../../framework/option-parsers.js';
+import { serverId } from '../../framework/arguments/option-parsers.js';
 
 /** The commands that kill and restart servers of a local cluster. */
 export const clusterFaultCommands: readonly CommandSpec[] = [

@@ -5,7 +5,7 @@ import { AFTER_FAILURE, removeSurplusPods } from '../../kubernetes/scale-down.js
 import { UsageError } from '../../output/explain-error.js';
 import { type CommandSpec, defineCommand } from '../../framework/command.js';
 import { Connection, type Context } from '../../framework/context.js';
-import { duration } from '../../framework/option-parsers.js';
+import { duration } from '../../framework/arguments/option-parsers.js';
 
 const WAIT_MS = 60_000;
 /** How many of the remaining pods are tried first. They report the other members. */

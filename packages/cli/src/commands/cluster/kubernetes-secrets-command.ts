@@ -1,7 +1,7 @@
 import { type CommandSpec, defineCommand } from '../../framework/command.js';
 import { apiOfPod } from '../../kubernetes/kubernetes-api.js';
 import { reconcileSecrets } from '../../kubernetes/secrets/reconcile-secrets.js';
-import { showLines } from '../../output/bytes.js';
+import { showLines } from '../../output/format-value.js';
 
 /** What the Helm chart's hook Job and CronJob run. */
 export const kubernetesSecretsCommand: CommandSpec = defineCommand({

@@ -3,7 +3,7 @@ import { UsageError } from '../../output/explain-error.js';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
 import type { OptionValues } from '../../framework/option-values.js';
 import { callOptions, type Context } from '../../framework/context.js';
-import { integerIn } from '../../framework/option-parsers.js';
+import { integerIn } from '../../framework/arguments/option-parsers.js';
 
 const levelOptions = [
   { flags: '--now', summary: 'raise the feature level as soon as all servers support it' },

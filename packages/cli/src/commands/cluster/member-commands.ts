@@ -1,13 +1,13 @@
 import type { ClusterMembers } from '@zkl/client-sdk';
 import type { FullOverview } from '@zkl/client-sdk/internal/problems';
-import { identifyEndpoints } from '../../cluster/identify-endpoints.js';
-import { preferLeadersList } from '../../cluster/leaders-list.js';
-import { spellCommand } from '../../framework/command-line.js';
+import { identifyEndpoints } from '../../local-cluster/members/identify-endpoints.js';
+import { preferLeadersList } from '../../local-cluster/members/leader-member-list.js';
+import { spellCommand } from '../../framework/hints/spell-command.js';
 import { formatMembers, jsonMembers, policyWarnings, removalWarnings } from '../../output/members-table.js';
 import { formatProblems } from '../../output/problem-list.js';
 import type { CommandSpec } from '../../framework/command.js';
 import { callOptions, timed, type Context } from '../../framework/context.js';
-import { serverId } from '../../framework/option-parsers.js';
+import { serverId } from '../../framework/arguments/option-parsers.js';
 
 /** How long to wait for the leader's view before another server's is shown, in milliseconds. */
 const LEADER_TIMEOUT_MS = 2_000;

@@ -5,11 +5,11 @@ import { joinSignals } from '@zkl/client-sdk/signals';
 import { CatchUpWait } from '../../status/catch-up-wait.js';
 import { readStatus } from '../../status/read-status.js';
 import type { Context } from '../../framework/context.js';
-import { spellCommand, spellForScripts } from '../../framework/command-line.js';
+import { spellCommand, spellForScripts } from '../../framework/hints/spell-command.js';
 import { CommandError, EXIT_FAILED, EXIT_OK, UsageError } from '../../output/explain-error.js';
 import { formatProblems, formatVerdict } from '../../output/problem-list.js';
 import { formatSpan } from '../../output/session-tables.js';
-import { showRows } from './session-commands.js';
+import { showRows } from './connect-command.js';
 
 /** How long the leader may scan a large tree before it responds with its previous result. */
 const SCAN_WAIT_MS = 1_000;

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { Inspector } from '@zkl/client-sdk/inspect';
 import { callOptions, type Context } from '../../framework/context.js';
-import { showName } from '../../output/bytes.js';
+import { showName } from '../../output/format-value.js';
 import { describeHolders } from '../../output/session-tables.js';
 
 /** A free lock is acquired sooner. */

@@ -2,12 +2,12 @@ import { isIP, SocketAddress } from 'node:net';
 import { Inspector, missingClientsNotes, type ClientUsage } from '@zkl/client-sdk/inspect';
 import type { CommandSpec } from '../../framework/command.js';
 import { callOptions, timed, type Context } from '../../framework/context.js';
-import { showName } from '../../output/bytes.js';
+import { showName } from '../../output/format-value.js';
 import { CommandError, UsageError } from '../../output/explain-error.js';
 import { formatSpan } from '../../output/session-tables.js';
 import { countOf } from '../../output/stat.js';
 import { formatTable } from '../../output/table.js';
-import { answerReport } from './answer-report.js';
+import { answerReport } from './print-report.js';
 
 /** Selects sessions by their last client. Every field that is set must match. */
 export interface ClientFilter {

@@ -4,7 +4,7 @@ import { LeaderElection } from '@zkl/client-sdk/recipes/leader-election';
 import { CommandError } from '../../output/explain-error.js';
 import { type CommandSpec, defineCommand } from '../../framework/command.js';
 import { timed } from '../../framework/context.js';
-import { applyQuiet, FENCING_TOKEN_VARIABLE, quietOption, runHeld } from './held-command.js';
+import { applyQuiet, FENCING_TOKEN_VARIABLE, quietOption, runHeld } from './run-fenced.js';
 import { showHolding } from './lock-command.js';
 import { acrossSessions, sessionTimeoutOption } from '../../framework/own-session.js';
 

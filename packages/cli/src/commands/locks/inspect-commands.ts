@@ -1,17 +1,17 @@
 import { findDeadlocks, Inspector, type LockInfo, type SessionInfo } from '@zkl/client-sdk/inspect';
 import { conflictNote } from '@zkl/client-sdk/internal';
 import { readZxid } from '@zkl/server/internal/moment';
-import { showName } from '../../output/bytes.js';
+import { showName } from '../../output/format-value.js';
 import { CommandError, UsageError } from '../../output/explain-error.js';
 import { formatLocks, formatSessions, formatSpan, jsonLock, jsonSession } from '../../output/session-tables.js';
 import { countOf } from '../../output/stat.js';
-import { hexZxid } from '../../base/zxid.js';
+import { hexZxid } from '../../base/format-zxid.js';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
-import { spellHint } from '../../framework/command-line.js';
+import { spellHint } from '../../framework/hints/spell-command.js';
 import type { OptionValues } from '../../framework/option-values.js';
 import { callOptions, timed, type Context } from '../../framework/context.js';
-import { integerIn } from '../../framework/option-parsers.js';
-import { answerReport } from './answer-report.js';
+import { integerIn } from '../../framework/arguments/option-parsers.js';
+import { answerReport } from './print-report.js';
 import { clientsCommand, endSessionsOf, ipAddress } from './client-commands.js';
 
 const FREE_LOCK_HINT =

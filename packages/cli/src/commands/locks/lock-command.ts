@@ -2,17 +2,17 @@ import { isZklError } from '@zkl/client-sdk';
 import { Lock, type Holding } from '@zkl/client-sdk/recipes/lock';
 import { ReadWriteLock } from '@zkl/client-sdk/recipes/read-write-lock';
 import { joinSignals } from '@zkl/client-sdk/signals';
-import { showName } from '../../output/bytes.js';
+import { showName } from '../../output/format-value.js';
 import { CommandError, EXIT_OK, UsageError } from '../../output/explain-error.js';
 import type { Output } from '../../output/output.js';
-import { JOBS_MAX } from '../../framework/jobs.js';
+import { JOBS_MAX } from '../../framework/background-jobs.js';
 import { showError } from '../../output/show-error.js';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
 import type { OptionValues } from '../../framework/option-values.js';
 import { type Context, timed } from '../../framework/context.js';
 import { announceWait } from './announce-wait.js';
-import { applyQuiet, FENCING_TOKEN_VARIABLE, quietOption, runHeld, withCause } from './held-command.js';
-import { duration, integerIn } from '../../framework/option-parsers.js';
+import { applyQuiet, FENCING_TOKEN_VARIABLE, quietOption, runHeld, withCause } from './run-fenced.js';
+import { duration, integerIn } from '../../framework/arguments/option-parsers.js';
 import { aborted, acrossSessions, sessionTimeoutOption, useSession } from '../../framework/own-session.js';
 
 const lockOptions = [

@@ -1,9 +1,9 @@
 import { isZklError, TimeoutError } from '@zkl/client-sdk';
 import type { JobRun } from '@zkl/client-sdk/recipes/schedule';
-import { commandLine } from '../../framework/command-line.js';
+import { commandLine } from '../../framework/hints/spell-command.js';
 import { type CommandSpec, defineCommand } from '../../framework/command.js';
 import type { Context } from '../../framework/context.js';
-import { showName } from '../../output/bytes.js';
+import { showName } from '../../output/format-value.js';
 import { CommandError, EXIT_OK, EXIT_UNKNOWN } from '../../output/explain-error.js';
 import { showTime } from '../../output/job-tables.js';
 import { locate, parseTime, pathOption, refuseCheck, showJobNamedLike } from './schedules-commands.js';

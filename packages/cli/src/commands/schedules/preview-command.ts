@@ -1,7 +1,7 @@
 import { PREVIEW_COUNT_MAX } from '@zkl/client-sdk/internal';
 import { previewSchedule } from '@zkl/client-sdk/recipes/schedule';
 import { type CommandSpec, defineCommand } from '../../framework/command.js';
-import { integerIn } from '../../framework/option-parsers.js';
+import { integerIn } from '../../framework/arguments/option-parsers.js';
 import { EXIT_OK, UsageError } from '../../output/explain-error.js';
 import { showTime } from '../../output/job-tables.js';
 import { parseTime, showJobNamedLike } from './schedules-commands.js';

@@ -6,12 +6,12 @@ import { requireProgram } from '../../child-process/user-command.js';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
 import type { OptionValues } from '../../framework/option-values.js';
 import type { Context } from '../../framework/context.js';
-import { duration, integerIn } from '../../framework/option-parsers.js';
+import { duration, integerIn } from '../../framework/arguments/option-parsers.js';
 import { aborted, sessionTimeoutOption } from '../../framework/own-session.js';
-import { showName } from '../../output/bytes.js';
+import { showName } from '../../output/format-value.js';
 import { UsageError } from '../../output/explain-error.js';
 import type { Output } from '../../output/output.js';
-import { applyQuiet, FENCING_TOKEN_VARIABLE, quietOption, runFenced } from '../locks/held-command.js';
+import { applyQuiet, FENCING_TOKEN_VARIABLE, quietOption, runFenced } from '../locks/run-fenced.js';
 import { pathOption } from './schedules-commands.js';
 
 const HOUR_MS = 3_600_000;

@@ -5,7 +5,7 @@ import { Schedules, type JobStatus } from '@zkl/client-sdk/recipes/schedule';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
 import type { OptionValues } from '../../framework/option-values.js';
 import { callOptions, type Context } from '../../framework/context.js';
-import { showName } from '../../output/bytes.js';
+import { showName } from '../../output/format-value.js';
 import { CommandError, EXIT_FAILED, EXIT_OK, UsageError } from '../../output/explain-error.js';
 import { formatJob, formatJobs, formatLongRun, formatProblems, jsonJob, showTime } from '../../output/job-tables.js';
 import type { JsonObject, Output } from '../../output/output.js';

@@ -1,9 +1,9 @@
 import { writeFile } from 'node:fs/promises';
 import type { Identity } from '@zkl/client-sdk';
-import { showLines } from '../../output/bytes.js';
+import { showLines } from '../../output/format-value.js';
 import { CommandError, UsageError } from '../../output/explain-error.js';
 import { newToken } from '../../secrets/new-token.js';
-import { noteRepository } from '../../secrets/note-repository.js';
+import { noteRepository } from '../../secrets/warn-if-in-git.js';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
 import type { OptionValues } from '../../framework/option-values.js';
 import { callOptions, type Context } from '../../framework/context.js';

@@ -8,15 +8,15 @@ import {
   type CertificateFiles,
   type WriteOptions,
 } from '@zkl/server/certificates';
-import { TLS_FOLDER } from '../../cluster/cluster-tls.js';
-import { showName } from '../../output/bytes.js';
+import { TLS_FOLDER } from '../../local-cluster/config/cluster-tls.js';
+import { showName } from '../../output/format-value.js';
 import { UsageError } from '../../output/explain-error.js';
 import { renewClusterCertificate, writeClusterSecrets } from '../../secrets/cluster-secrets.js';
-import { noteRepository } from '../../secrets/note-repository.js';
+import { noteRepository } from '../../secrets/warn-if-in-git.js';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
 import type { OptionValues } from '../../framework/option-values.js';
 import type { Context } from '../../framework/context.js';
-import { integerIn } from '../../framework/option-parsers.js';
+import { integerIn } from '../../framework/arguments/option-parsers.js';
 
 const CALLER_NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;
 

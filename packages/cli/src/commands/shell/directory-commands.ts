@@ -1,8 +1,8 @@
-import { showName } from '../../output/bytes.js';
+import { showName } from '../../output/format-value.js';
 import { CommandError, missingZnodeHint, UsageError } from '../../output/explain-error.js';
 import type { CommandSpec } from '../../framework/command.js';
 import { callOptions, type Context } from '../../framework/context.js';
-import { resolvePath } from '../../framework/znode-paths.js';
+import { resolvePath } from '../../framework/arguments/znode-paths.js';
 
 /** The commands for the shell's working directory. */
 export const directoryCommands: readonly CommandSpec[] = [

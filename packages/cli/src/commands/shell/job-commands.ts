@@ -1,7 +1,7 @@
-import { showName } from '../../output/bytes.js';
+import { showName } from '../../output/format-value.js';
 import { UsageError } from '../../output/explain-error.js';
 import type { CommandSpec } from '../../framework/command.js';
-import { integerIn } from '../../framework/option-parsers.js';
+import { integerIn } from '../../framework/arguments/option-parsers.js';
 
 const jobId = integerIn('a job', 1, Number.MAX_SAFE_INTEGER);
 

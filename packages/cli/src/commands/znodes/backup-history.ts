@@ -1,16 +1,16 @@
 import type { ChangeVisitor, Moment } from '@zkl/server/backup';
-import { formatZxid, hexZxid } from '../../base/zxid.js';
+import { formatZxid, hexZxid } from '../../base/format-zxid.js';
 import type { Context } from '../../framework/context.js';
-import { jsonValue, showName, showValue } from '../../output/bytes.js';
+import { jsonValue, showName, showValue } from '../../output/format-value.js';
 import { countOf } from '../../output/stat.js';
 import { isBelow, toAbsolute, toRelative } from '../../transfer/entry.js';
-import { type GivenMoment, parseMoment, requireNotAfter, toBigint } from '../../transfer/moment.js';
+import { type GivenMoment, parseMoment, requireNotAfter, toBigint } from '../../transfer/past-point-options.js';
 import { describeMoment, pathInBackup, readerOf, subtreeOf, znodesOf } from '../../transfer/read-backup.js';
 import { requirePath } from '../../transfer/read-source.js';
 import { showNotes } from '../../transfer/report.js';
-import { lastChangesOf, showLastChanges } from '../../undo/change-list.js';
-import { LoggedChanges } from '../../undo/logged-changes.js';
-import { RecentChanges } from '../../undo/recent-changes.js';
+import { lastChangesOf, showLastChanges } from '../../undo/changes/show-last-changes.js';
+import { LoggedChanges } from '../../undo/changes/logged-changes.js';
+import { RecentChanges } from '../../undo/changes/recent-changes.js';
 
 /** The list by author covers only the end of a long log. */
 const LISTED_BYTES_MAX = 64 * 1024 * 1024;

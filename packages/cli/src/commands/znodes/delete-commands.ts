@@ -1,5 +1,5 @@
 import { type Client, type ConditionalWriteOptions, isZklError } from '@zkl/client-sdk';
-import { showName } from '../../output/bytes.js';
+import { showName } from '../../output/format-value.js';
 import { UsageError } from '../../output/explain-error.js';
 import { countOf } from '../../output/stat.js';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
@@ -7,8 +7,8 @@ import type { OptionValues } from '../../framework/option-values.js';
 import { answer, callOptions, type Context, timed } from '../../framework/context.js';
 import { requireNoHeldLock } from './held-locks.js';
 import { attribution } from './register-commands.js';
-import { conditionOptions, toCondition } from './tree-commands.js';
-import { resolvePath } from '../../framework/znode-paths.js';
+import { conditionOptions, toCondition } from './znode-commands.js';
+import { resolvePath } from '../../framework/arguments/znode-paths.js';
 
 const breakLocks = {
   flags: '--break-locks',

@@ -3,17 +3,17 @@ import { replaceFile } from '../../base/replace-file.js';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
 import type { OptionValues } from '../../framework/option-values.js';
 import { answer, type Context } from '../../framework/context.js';
-import { showName } from '../../output/bytes.js';
+import { showName } from '../../output/format-value.js';
 import { CommandError } from '../../output/explain-error.js';
 import type { JsonObject } from '../../output/output.js';
 import { countOf } from '../../output/stat.js';
-import { formatZxid, hexZxid } from '../../base/zxid.js';
-import { parseMoment } from '../../transfer/moment.js';
+import { formatZxid, hexZxid } from '../../base/format-zxid.js';
+import { parseMoment } from '../../transfer/past-point-options.js';
 import { pathInBackup, readBackupSubtree } from '../../transfer/read-backup.js';
 import { requirePath, Source } from '../../transfer/read-source.js';
 import { Examples, inChunks, printAll, showNotes } from '../../transfer/report.js';
 import { exportText } from '../../transfer/write-export.js';
-import { limitGarbage } from './limit-garbage.js';
+import { limitGarbage } from './limit-heap-growth.js';
 
 const exportOptions = [
   { flags: '--at <zxid|time>', summary: 'export the state at this zxid or time' },
@@ -59,7 +59,7 @@ async function readSource(context: Context, path: string, { at, from }: Options)
     return new Source({ ...(await readBackupSubtree(from, pathInBackup(context, path), until)), root: path });
   }
   if (until === undefined) return Source.read(context, path);
-  return (await import('../../undo/earlier-source.js')).readEarlierSource(context, path, until);
+  return (await import('../../undo/read-earlier-subtree.js')).readEarlierSource(context, path, until);
 }
 
 async function exportSubtree(context: Context, path: string, options: Options): Promise<void> {

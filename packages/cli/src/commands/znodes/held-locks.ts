@@ -1,6 +1,6 @@
 import { findHeldLock } from '@zkl/client-sdk/inspect';
 import { callOptions, type Context } from '../../framework/context.js';
-import { showName } from '../../output/bytes.js';
+import { showName } from '../../output/format-value.js';
 import { countOf } from '../../output/stat.js';
 import { refused } from '../../transfer/errors.js';
 

@@ -1,16 +1,16 @@
 import type { ZnodeVersion } from '@zkl/client-sdk';
-import { jsonValue, showName, showValue } from '../../output/bytes.js';
+import { jsonValue, showName, showValue } from '../../output/format-value.js';
 import { UsageError } from '../../output/explain-error.js';
 import { jsonStat } from '../../output/stat.js';
-import { formatZxid, hexZxid } from '../../base/zxid.js';
+import { formatZxid, hexZxid } from '../../base/format-zxid.js';
 import { historyPath, loadHistory } from '../../shell/history-file.js';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
 import type { OptionValues } from '../../framework/option-values.js';
 import { callOptions, type Context } from '../../framework/context.js';
-import { integerIn } from '../../framework/option-parsers.js';
+import { integerIn } from '../../framework/arguments/option-parsers.js';
 import { showBackupHistory } from './backup-history.js';
 import { readOptions, toReadOptions } from './register-commands.js';
-import { resolvePath } from '../../framework/znode-paths.js';
+import { resolvePath } from '../../framework/arguments/znode-paths.js';
 
 const historyOptions = [
   {

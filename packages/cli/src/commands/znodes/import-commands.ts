@@ -3,8 +3,8 @@ import { addAbortSignal, type Readable } from 'node:stream';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
 import type { OptionValues } from '../../framework/option-values.js';
 import { callOptions, type Context } from '../../framework/context.js';
-import { glob } from '../../framework/option-parsers.js';
-import { showName } from '../../output/bytes.js';
+import { glob } from '../../framework/arguments/option-parsers.js';
+import { showName } from '../../output/format-value.js';
 import { CommandError, UsageError } from '../../output/explain-error.js';
 import type { JsonObject } from '../../output/output.js';
 import { loadSyntaxCheck } from '../../transfer/check-syntax.js';
@@ -15,12 +15,12 @@ import { type Destination, isWrite, plan, type Step } from '../../transfer/plan.
 import { isSkipped, readDirectory, type Remark } from '../../transfer/read-directory.js';
 import { readExport } from '../../transfer/read-export.js';
 import { readSubtree, requirePath } from '../../transfer/read-source.js';
-import { markRecipes } from '../../transfer/recipe-marks.js';
+import { markRecipes } from '../../transfer/mark-recipes.js';
 import { RecipeReport } from '../../transfer/recipe-report.js';
 import { Examples, progress } from '../../transfer/report.js';
 import { RewindCheck } from '../../transfer/rewind-check.js';
 import { RESUME_HINT, runPlan } from '../../transfer/run-plan.js';
-import { withSequences } from '../../transfer/sequences.js';
+import { withSequences } from '../../transfer/sequence-counters.js';
 import { changed } from '../../transfer/write-changes.js';
 import { dropAcls, synchronizeOptions, type TransferOptions } from '../../transfer/transfer-options.js';
 

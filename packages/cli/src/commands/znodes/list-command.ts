@@ -1,6 +1,6 @@
 import { type Child, isZklError } from '@zkl/client-sdk';
-import { showName } from '../../output/bytes.js';
-import type { Facts } from '../../output/facts.js';
+import { showName } from '../../output/format-value.js';
+import type { Facts } from '../../output/result-metadata.js';
 import type { JsonObject } from '../../output/output.js';
 import { countOf, jsonStat, listStat } from '../../output/stat.js';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';

@@ -1,18 +1,18 @@
 /** What `history` shows of a whole subtree, from the servers' change history. */
 import type { PastChange } from '@zkl/client-sdk/internal';
-import { formatZxid, hexZxid } from '../../base/zxid.js';
-import { commandLine } from '../../framework/command-line.js';
+import { formatZxid, hexZxid } from '../../base/format-zxid.js';
+import { commandLine } from '../../framework/hints/spell-command.js';
 import { callOptions, type Context } from '../../framework/context.js';
 import { countOf } from '../../output/stat.js';
 import { parentOf, toAbsolute } from '../../transfer/entry.js';
-import { parseMoment, requirePast, toBigint } from '../../transfer/moment.js';
+import { parseMoment, requirePast, toBigint } from '../../transfer/past-point-options.js';
 import { readSubtree, requirePath } from '../../transfer/read-source.js';
 import { showNotes } from '../../transfer/report.js';
-import { lastChangesOf, showLastChanges } from '../../undo/change-list.js';
-import { partialNote, reaches } from '../../undo/earlier-state.js';
-import { RecentChanges } from '../../undo/recent-changes.js';
+import { lastChangesOf, showLastChanges } from '../../undo/changes/show-last-changes.js';
+import { partialNote, reaches } from '../../undo/restore-point.js';
+import { RecentChanges } from '../../undo/changes/recent-changes.js';
 import { type ChangeListOptions, showChange } from './backup-history.js';
-import { limitGarbage } from './limit-garbage.js';
+import { limitGarbage } from './limit-heap-growth.js';
 
 const LIMIT_DEFAULT = 100;
 

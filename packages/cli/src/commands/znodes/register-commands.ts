@@ -1,12 +1,12 @@
 import type { ReadOptions } from '@zkl/client-sdk';
-import { jsonValue, showValue } from '../../output/bytes.js';
+import { jsonValue, showValue } from '../../output/format-value.js';
 import { UsageError } from '../../output/explain-error.js';
-import { hexZxid, formatZxid } from '../../base/zxid.js';
+import { hexZxid, formatZxid } from '../../base/format-zxid.js';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
 import type { OptionValues } from '../../framework/option-values.js';
 import { answer, callOptions, timed } from '../../framework/context.js';
-import * as parsers from '../../framework/option-parsers.js';
-import type { Facts } from '../../output/facts.js';
+import * as parsers from '../../framework/arguments/option-parsers.js';
+import type { Facts } from '../../output/result-metadata.js';
 
 /** The options of every command that reads. */
 export const readOptions = [

@@ -2,15 +2,15 @@ import type { Stat } from '@zkl/client-sdk';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
 import type { OptionValues } from '../../framework/option-values.js';
 import { answer, callOptions, type Context } from '../../framework/context.js';
-import { byteSize, duration, integerIn, glob } from '../../framework/option-parsers.js';
+import { byteSize, duration, integerIn, glob } from '../../framework/arguments/option-parsers.js';
 import { readOptions, toReadOptions } from './register-commands.js';
-import { jsonText, showName } from '../../output/bytes.js';
+import { jsonText, showName } from '../../output/format-value.js';
 import { UsageError } from '../../output/explain-error.js';
-import type { Facts } from '../../output/facts.js';
+import type { Facts } from '../../output/result-metadata.js';
 import { countOf, jsonStat, listStat } from '../../output/stat.js';
 import { forEachItem, isBelow, nameOf, toAbsolute } from '../../transfer/entry.js';
 import { printAll, progress } from '../../transfer/report.js';
-import { Spool } from '../../transfer/spool.js';
+import { Spool } from '../../transfer/sorted-spool.js';
 import { walk, type WalkOptions } from '../../transfer/walk.js';
 
 /** What the servers count for each znode against `limits.dataBytesMax`, besides name and data. */

@@ -1,10 +1,10 @@
 import type { Quota } from '@zkl/client-sdk';
 import { UsageError } from '../../output/explain-error.js';
-import { showName } from '../../output/bytes.js';
+import { showName } from '../../output/format-value.js';
 import { countOf } from '../../output/stat.js';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
 import { answer, callOptions, timed } from '../../framework/context.js';
-import { integerIn } from '../../framework/option-parsers.js';
+import { integerIn } from '../../framework/arguments/option-parsers.js';
 import { attribution, readOptions, toReadOptions } from './register-commands.js';
 
 const quotaOptions = [

@@ -1,20 +1,25 @@
 import { addAbortSignal } from 'node:stream';
 import type { StepResult, TransactionResult } from '@zkl/client-sdk';
 import { requireText, textLines } from '../../input/text-lines.js';
-import { showName, showValue, jsonValue } from '../../output/bytes.js';
+import { showName, showValue, jsonValue } from '../../output/format-value.js';
 import { EXIT_FAILED, UsageError } from '../../output/explain-error.js';
-import { jsonFacts } from '../../output/facts.js';
+import { jsonFacts } from '../../output/result-metadata.js';
 import type { JsonObject } from '../../output/output.js';
 import { briefStat, countOf, jsonStat } from '../../output/stat.js';
 import type { Style } from '../../output/style.js';
-import { formatZxid } from '../../base/zxid.js';
+import { formatZxid } from '../../base/format-zxid.js';
 import { type CommandSpec, defineCommand } from '../../framework/command.js';
 import { answer, callOptions, type Context, timed } from '../../framework/context.js';
 import { keepUntilInterrupted, sessionTimeoutOption, useSession } from '../../framework/own-session.js';
 import { requireNoHeldLock } from './held-locks.js';
 import { attribution } from './register-commands.js';
-import { resolvePath } from '../../framework/znode-paths.js';
-import { readArguments, readLines, type TransactionLine, transactionUsage } from '../../framework/transaction-text.js';
+import { resolvePath } from '../../framework/arguments/znode-paths.js';
+import {
+  readArguments,
+  readLines,
+  type TransactionLine,
+  transactionUsage,
+} from '../../framework/transaction/parse-transaction.js';
 
 /** Maximum number of lines read from standard input. No valid transaction is this long. */
 const LINES_MAX = 10_000;

@@ -1,7 +1,7 @@
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
-import { integerIn } from '../../framework/option-parsers.js';
+import { integerIn } from '../../framework/arguments/option-parsers.js';
 import { dropAcls } from '../../transfer/transfer-options.js';
-import { limitGarbage } from './limit-garbage.js';
+import { limitGarbage } from './limit-heap-growth.js';
 
 const undoOptions = [
   {

@@ -1,17 +1,17 @@
 import type { Client, SnapshotNode, WatchEvent } from '@zkl/client-sdk';
 import { programOf } from '@zkl/client-sdk/internal';
-import { jsonValue, showName, showValue } from '../../output/bytes.js';
+import { jsonValue, showName, showValue } from '../../output/format-value.js';
 import { UsageError } from '../../output/explain-error.js';
-import { jsonZxid } from '../../output/facts.js';
+import { jsonZxid } from '../../output/result-metadata.js';
 import type { JsonObject, Output } from '../../output/output.js';
 import { countOf } from '../../output/stat.js';
 import type { Style } from '../../output/style.js';
-import { formatZxid } from '../../base/zxid.js';
+import { formatZxid } from '../../base/format-zxid.js';
 import { type CommandSpec, defineCommand } from '../../framework/command.js';
 import type { Context } from '../../framework/context.js';
-import { integerIn, typedZxid } from '../../framework/option-parsers.js';
-import { requirePastZxid } from '../../transfer/moment.js';
-import { untilStanding, type WatchRequest, workWithWatch } from './standing-watch.js';
+import { integerIn, typedZxid } from '../../framework/arguments/option-parsers.js';
+import { requirePastZxid } from '../../transfer/past-point-options.js';
+import { untilStanding, type WatchRequest, workWithWatch } from './watch-job.js';
 import { runOnChanges } from './watch-runs.js';
 
 /** `watch`: the changes of a part of the tree. */

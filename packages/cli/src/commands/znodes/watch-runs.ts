@@ -1,13 +1,13 @@
 import type { Client } from '@zkl/client-sdk';
-import { asText, showName } from '../../output/bytes.js';
+import { asText, showName } from '../../output/format-value.js';
 import { EXIT_OK } from '../../output/explain-error.js';
 import type { Output } from '../../output/output.js';
-import { formatZxid, hexZxid } from '../../base/zxid.js';
+import { formatZxid, hexZxid } from '../../base/format-zxid.js';
 import type { Context } from '../../framework/context.js';
-import { DueChanges } from './due-changes.js';
-import type { DueRun } from './due-run.js';
+import { DueChanges } from './watch-batcher.js';
+import type { DueRun } from './watch-run-input.js';
 import type { CommandEnd, GuardedCommand } from '../../child-process/guarded-command.js';
-import { untilStanding, type WatchRequest } from './standing-watch.js';
+import { untilStanding, type WatchRequest } from './watch-job.js';
 import { runUserCommand } from '../../child-process/user-command.js';
 
 /** Size limit for ZKL_VALUE, because Linux limits the size of an environment variable. */

@@ -7,7 +7,7 @@ import { requireServerId, requireTimeout } from '../../engine/shared/resolve-opt
 import { badArguments, onlyKnown, show, wholeNumber } from '../../base/options/validate.js';
 import { requireEndpoint } from '../../base/options/endpoint-address.js';
 import type { Endpoint } from '../../engine/cluster/endpoint.js';
-import type { Question } from '../../engine/cluster/question.js';
+import type { Question } from '../../engine/cluster/unary-request.js';
 import { refuseArguments, checkArguments, checkCallOptions, copyOptions } from '../../base/options/call-arguments.js';
 import type { Identity } from '../../base/api/credentials.js';
 import type { ClusterApi } from '../api/client.js';

@@ -4,7 +4,7 @@ import type { GetResult } from '../../base/api/results.js';
 import { isZklError, makeError } from '../../base/api/zkl-error.js';
 import type { Caller } from '../../engine/caller.js';
 import type { Endpoint } from '../../engine/cluster/endpoint.js';
-import { GarbledReply, requireHeader } from '../../engine/cluster/question.js';
+import { GarbledReply, requireHeader } from '../../engine/cluster/unary-request.js';
 import { decodeText, ownBytes } from '../../engine/codec/data.js';
 import { toStat } from '../../engine/codec/results.js';
 import { toWireStat } from '../../engine/codec/wire-stat.js';

@@ -1,7 +1,7 @@
 import { type Reply, type SingleQuery, type SingleReply } from '@zkl/wire';
 import { expectKind, toChildrenPage, toExistsResult, toGetResult } from '../../engine/codec/results.js';
 import { toBigint } from '../../base/zxid.js';
-import { GarbledReply } from '../../engine/cluster/question.js';
+import { GarbledReply } from '../../engine/cluster/unary-request.js';
 import { refusalText } from '../../transport/errors/refusal-text.js';
 import { makeError } from '../../base/api/zkl-error.js';
 import { requirePath } from '../../base/options/path.js';

@@ -2,7 +2,7 @@ import { encodeData } from '../../engine/codec/data.js';
 import { toRegisterGuessResult, toRegisterReadResult, toRegisterWriteResult } from '../../engine/codec/results.js';
 import type { CallOptions } from '../../base/api/call-options.js';
 import { badArguments, show } from '../../base/options/validate.js';
-import { attempt } from '../../base/attempt.js';
+import { attempt } from '../../base/promises/promise-try.js';
 import { checkArguments, checkCallOptions } from '../../base/options/call-arguments.js';
 import type { Caller } from '../../engine/caller.js';
 import type { ReadCallOptions } from '../../base/api/call-options.js';

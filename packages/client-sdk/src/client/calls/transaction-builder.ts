@@ -8,8 +8,8 @@ import {
   type TransactionOperation,
 } from '@zkl/wire';
 import { IMPLICIT_MARKER } from '@zkl/wire/internal';
-import { attempt } from '../../base/attempt.js';
-import { isImplicitContainer } from '../../base/implicit-container.js';
+import { attempt } from '../../base/promises/promise-try.js';
+import { isImplicitContainer } from '../../base/call-markers/implicit-container.js';
 import { checkArguments, checkCallOptions } from '../../base/options/call-arguments.js';
 import { INTERNALS, type Internals } from '../internals.js';
 import type { Caller } from '../../engine/caller.js';

@@ -1,7 +1,7 @@
 import { isSequential, type PathQuery, type Reply } from '@zkl/wire';
 import type { CallOptions } from '../../base/api/call-options.js';
 import type { Transaction } from '../../base/api/transaction.js';
-import { SEND_CREATE, type Send, type SendsCreate } from '../../base/send-create.js';
+import { SEND_CREATE, type Send, type SendsCreate } from '../../base/call-markers/send-create.js';
 import { createReplyOf } from './create-reply.js';
 import { TransactionBuilder } from './transaction-builder.js';
 import { toCodec, type Codec, type StandardSchema } from '../typed-znode/codec.js';
@@ -11,7 +11,7 @@ import { openMirror } from '../watch/mirror.js';
 import type { Mirror, MirrorOptions } from '../../base/api/mirror.js';
 import type { Watch, WatchOptions } from '../../base/api/watch.js';
 import { ZklWatch } from '../watch/zkl-watch.js';
-import { attempt } from '../../base/attempt.js';
+import { attempt } from '../../base/promises/promise-try.js';
 import type { Caller } from '../../engine/caller.js';
 import type { GetOptions, HistoryOptions, ZnodeHistory } from '../../base/api/history.js';
 import { getZnodeAt, readHistory } from './history.js';

@@ -1,12 +1,12 @@
 import { SESSION_TIMEOUT_MS_MAX, type Reply } from '@zkl/wire';
-import { GarbledReply } from '../../engine/cluster/question.js';
+import { GarbledReply } from '../../engine/cluster/unary-request.js';
 import { checkCallOptions } from '../../base/options/call-arguments.js';
 import type { Caller } from '../../engine/caller.js';
 import { badArguments, flag, wholeNumber } from '../../base/options/validate.js';
 import type { SessionOptions } from '../api/session.js';
 import { SteadyClock } from './steady-clock.js';
 import { ZklSession } from './zkl-session.js';
-import { INTERNAL_CALL } from '../../base/internal-call.js';
+import { INTERNAL_CALL } from '../../base/call-markers/internal-call.js';
 
 const SECRET_BYTES = 32;
 /** A server with a policy rounds session timeouts by up to this much. */

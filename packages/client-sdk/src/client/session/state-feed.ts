@@ -1,4 +1,4 @@
-import { withResolvers } from '../../base/signals/with-resolvers.js';
+import { withResolvers } from '../../base/promises/with-resolvers.js';
 import type { Diagnostics } from '../../engine/shared/diagnostics.js';
 import { Listeners } from '../../engine/shared/listeners.js';
 

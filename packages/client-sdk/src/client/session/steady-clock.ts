@@ -1,4 +1,4 @@
-import { ifPermitted } from '../../base/if-permitted.js';
+import { ifPermitted } from '../../base/runtime/if-permitted.js';
 
 /** The part of `node:os` that this file needs. */
 interface System {

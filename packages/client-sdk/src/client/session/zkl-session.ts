@@ -17,18 +17,18 @@ import { isZklError, makeError, type ZklError } from '../../base/api/zkl-error.j
 import type { CallOptions } from '../../base/api/call-options.js';
 import type { HistoryChange } from '../../engine/cluster/cluster-uuids.js';
 import { requireTimeout } from '../../engine/shared/resolve-options.js';
-import { keepAliveOf } from '../../engine/stream/keep-alive-request.js';
+import { keepAliveOf } from '../../engine/stream/connection/keep-alive-request.js';
 import type { PipelineSession } from '../../engine/stream/pipeline-session.js';
 import { createInternals, INTERNALS, type Internals, type SessionInternals } from '../internals.js';
-import type { Turn } from '../../engine/stream/stream-turns.js';
+import type { Turn } from '../../engine/stream/connection/stream-lock-waiters.js';
 import { DeferredClose } from './deferred-close.js';
 import { ExpiryClock } from './expiry-clock.js';
 import { pingDelayMs } from './ping-delay.js';
 import type { Session, SessionState } from '../api/session.js';
 import { StateFeed } from './state-feed.js';
 import type { SteadyClock } from './steady-clock.js';
-import { backgroundTimeout, ProcessHold } from '../../base/process-hold.js';
-import { INTERNAL_CALL, isInternalCall } from '../../base/internal-call.js';
+import { backgroundTimeout, ProcessHold } from '../../base/runtime/process-hold.js';
+import { INTERNAL_CALL, isInternalCall } from '../../base/call-markers/internal-call.js';
 
 /** The error codes which mean that this client can no longer use the session. */
 const FINAL_CODES: ReadonlySet<string> = new Set(['SESSION_EXPIRED', 'SESSION_MOVED', 'AUTH_FAILED']);

@@ -2,10 +2,10 @@ import type { DataInput } from '../../base/api/call-options.js';
 import { decodeText } from '../../engine/codec/data.js';
 import { makeError } from '../../base/api/zkl-error.js';
 import { badArguments, show } from '../../base/options/validate.js';
-import { draftJson } from './dropped-collections.js';
+import { draftJson } from './json-draft.js';
 import { rewriteJson, type Edit } from './json-rewrite.js';
 import { jsonText, stringify } from './json-text.js';
-import { wholeMessageOf } from '../../base/error-text.js';
+import { wholeMessageOf } from '../../base/redaction/error-text.js';
 
 /** Converts between values of one type and the data of a znode. */
 export interface Codec<T> {

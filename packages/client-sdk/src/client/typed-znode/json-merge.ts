@@ -1,6 +1,6 @@
 /**
  * Applies the difference between two outputs of a schema to the stored JSON, which is its input.
- * The result is a proposal: `read-back.ts` checks that the schema reads it as intended.
+ * The result is a proposal: `round-trip-check.ts` checks that the schema reads it as intended.
  */
 import { RawNumber } from './json-text.js';
 import { fieldOf, fingerprint, hasFields, isEqual, isRecord } from './value-shape.js';

@@ -7,7 +7,7 @@
  */
 import { JsonMerge, type Part, type Replaced } from './json-merge.js';
 import { jsonText, parseExactly, stringifyExactly } from './json-text.js';
-import { checkReadBack, type Proposal, type Rewriting } from './read-back.js';
+import { checkReadBack, type Proposal, type Rewriting } from './round-trip-check.js';
 import { SchemaProbe, type Read } from './schema-probe.js';
 import { differences, fieldOf, isEqual, isEqualAt, isRecord } from './value-shape.js';
 

@@ -1,4 +1,4 @@
-import { isThenable } from '../../base/is-thenable.js';
+import { isThenable } from '../../base/promises/is-thenable.js';
 import { show } from '../../base/options/validate.js';
 import type { FieldPath } from './value-shape.js';
 

@@ -2,7 +2,7 @@ import type { CallOptions, DataInput } from '../../base/api/call-options.js';
 import type { GetResult, Stat, WriteResult } from '../../base/api/results.js';
 import { isZklError, makeError } from '../../base/api/zkl-error.js';
 import type { ZnodeCalls } from '../../base/api/znode-calls.js';
-import { takeTurn } from './update-turns.js';
+import { takeTurn } from './update-queue.js';
 import { compoundUpdate } from '../compound-write.js';
 import { requireData } from '../../engine/codec/data.js';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { withResolvers } from '../../base/signals/with-resolvers.js';
+import { withResolvers } from '../../base/promises/with-resolvers.js';
 import { ListenerDelivery } from './listener-delivery.js';
 import { StepBuffer } from './step-buffer.js';
 import type { ChangeEvent, WatchEvent, WatchStep } from '../../base/api/watch.js';

@@ -1,6 +1,6 @@
-import { captureContext, type Context } from '../../base/async-context.js';
-import { isThenable } from '../../base/is-thenable.js';
-import { withResolvers, type Resolvers } from '../../base/signals/with-resolvers.js';
+import { captureContext, type Context } from '../../base/runtime/async-context.js';
+import { isThenable } from '../../base/promises/is-thenable.js';
+import { withResolvers, type Resolvers } from '../../base/promises/with-resolvers.js';
 import type { WatchIteratorEvents } from './watch-iterator.js';
 import type { StepBuffer, StepConsumer } from './step-buffer.js';
 import type { WatchStep } from '../../base/api/watch.js';

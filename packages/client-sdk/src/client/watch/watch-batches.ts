@@ -10,7 +10,7 @@ import type { ChangeType } from '@zkl/wire';
 import { ownBytes } from '../../engine/codec/data.js';
 import { toStat } from '../../engine/codec/results.js';
 import { toWireStat } from '../../engine/codec/wire-stat.js';
-import type { SharedBatch } from '../../engine/stream/shared-batch.js';
+import type { SharedBatch } from '../../engine/stream/watches/shared-batch.js';
 import type { ChangeEvent, ResetEvent, SnapshotNode, WatchStep } from '../../base/api/watch.js';
 
 /** The fields that the watch's events include. */

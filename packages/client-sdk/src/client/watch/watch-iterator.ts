@@ -1,4 +1,4 @@
-import { withResolvers } from '../../base/signals/with-resolvers.js';
+import { withResolvers } from '../../base/promises/with-resolvers.js';
 import type { StepBuffer } from './step-buffer.js';
 import type { WatchStep } from '../../base/api/watch.js';
 

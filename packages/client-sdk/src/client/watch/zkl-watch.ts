@@ -7,7 +7,7 @@
  */
 
 import { REPORT_GAPS_INTERVAL_MS, type ChangeType, type WatchOptions as WireOptions } from '@zkl/wire';
-import { attempt } from '../../base/attempt.js';
+import { attempt } from '../../base/promises/promise-try.js';
 import type { Caller } from '../../engine/caller.js';
 import { deadlineError, attemptsOfRead } from '../../transport/errors/call-failure.js';
 import { toZxid } from '../../base/zxid.js';
@@ -17,18 +17,18 @@ import { requireTimeout } from '../../engine/shared/resolve-options.js';
 import { badArguments, flag, onlyKnown, show, wholeNumber, zxid } from '../../base/options/validate.js';
 import { onAbort } from '../../base/signals/on-abort.js';
 import { ListenerDelivery } from './listener-delivery.js';
-import type { GroupMember, ListenerGroup } from '../../engine/stream/listener-group.js';
+import type { GroupMember, ListenerGroup } from '../../engine/stream/watches/listener-group.js';
 import { WatchIterator, type WatchIteratorEvents } from './watch-iterator.js';
-import type { SharedBatch } from '../../engine/stream/shared-batch.js';
-import { Standing } from './standing.js';
+import type { SharedBatch } from '../../engine/stream/watches/shared-batch.js';
+import { Standing } from './ready-waiters.js';
 import { StepBuffer } from './step-buffer.js';
 import { WatchBatches } from './watch-batches.js';
 import type { OperationPipeline } from '../../engine/stream/operation-pipeline.js';
-import type { StreamWatch } from '../../engine/stream/wire-watch.js';
+import type { StreamWatch } from '../../engine/stream/watches/watch-registration.js';
 import type { ReadyOptions, Watch, WatchEvent, WatchOptions, WatchStep } from '../../base/api/watch.js';
 import { closedError, type Drain } from '../../engine/work/drain.js';
 import { interrupt, type Task } from '../../engine/work/tasks.js';
-import { isInternalCall } from '../../base/internal-call.js';
+import { isInternalCall } from '../../base/call-markers/internal-call.js';
 import { refuseArguments } from '../../base/options/call-arguments.js';
 
 const OPTION_NAMES = [

@@ -13,8 +13,8 @@ import {
   type HistoryAnswer,
   type KnownHistory,
   type ToldHistory,
-} from './told-history.js';
-import { backgroundTimeout } from '../../base/process-hold.js';
+} from './reported-identity.js';
+import { backgroundTimeout } from '../../base/runtime/process-hold.js';
 
 /** How long a server may take to report its cluster UUID, in milliseconds. */
 const ASK_TIMEOUT_MS = 2_000;

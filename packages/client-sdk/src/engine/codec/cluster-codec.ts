@@ -7,7 +7,7 @@ import {
 } from '@zkl/protocol/lean';
 import type { ClusterMembers, ServerInfo, ServerRole, ServerStatus } from '../../base/api/cluster-results.js';
 import type { Identity } from '../../base/api/credentials.js';
-import { historyText } from '../cluster/told-history.js';
+import { historyText } from '../cluster/reported-identity.js';
 
 const ROLES = new Map<Role, ServerRole>([
   [Role.LOOKING, 'looking'],

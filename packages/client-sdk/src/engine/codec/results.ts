@@ -4,7 +4,7 @@
  */
 
 import type { ChildrenReply, OperationResult, Reply, Stat as WireStat, Zxid } from '@zkl/wire';
-import { GarbledReply } from '../cluster/question.js';
+import { GarbledReply } from '../cluster/unary-request.js';
 import type {
   Child,
   ChildrenPage,

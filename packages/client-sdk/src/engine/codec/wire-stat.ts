@@ -1,6 +1,6 @@
 import type * as proto from '@zkl/protocol/lean';
 import type { Stat } from '@zkl/wire';
-import { GarbledReply } from '../cluster/question.js';
+import { GarbledReply } from '../cluster/unary-request.js';
 import { toZxid } from '../../base/zxid.js';
 
 /**

@@ -5,12 +5,12 @@
  */
 
 import { callGuarded, LOGGERS_HINT, toLogWriter, type LogWriter } from '@zkl/wire/internal';
-import { bindContext } from '../../base/async-context.js';
+import { bindContext } from '../../base/runtime/async-context.js';
 import type { ClientLogFields } from '../../base/api/client-options.js';
 import type { ZklError } from '../../base/api/zkl-error.js';
 import { badArguments, show } from '../../base/options/validate.js';
 import { failureError, attemptsOfRead, isOfAnyServer, type Problem } from '../../transport/errors/call-failure.js';
-import { loggableError, messageOf } from '../../base/error-text.js';
+import { loggableError, messageOf } from '../../base/redaction/error-text.js';
 
 /** Stands in for a missing logger. It receives only the warnings that must not be missed. */
 export type DefaultWarning = (message: string, event: string, cause: unknown) => void;

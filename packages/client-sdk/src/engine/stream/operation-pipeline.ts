@@ -24,7 +24,7 @@ import type { ZklError } from '../../base/api/zkl-error.js';
 import { requireTimeout, TIMEOUT_MS_MAX } from '../shared/resolve-options.js';
 import type { HistoryChange } from '../cluster/cluster-uuids.js';
 import { PendingCalls } from './pending-calls.js';
-import { StreamConnection } from './stream-connection.js';
+import { StreamConnection } from './connection/stream-connection.js';
 import {
   abortedError,
   BEHIND_TRANSFER,
@@ -38,25 +38,25 @@ import {
 } from './operation-errors.js';
 import { toZxid } from '../../base/zxid.js';
 import { SeenZxid } from './seen-zxid.js';
-import { helloOf } from './make-hello.js';
-import type { StreamConnectionEvents, PipelineDependencies } from './pipeline-dependencies.js';
-import { Exclusions } from './exclusions.js';
-import { WriteIdentity } from './write-identity.js';
-import { StreamWatches } from './stream-watches.js';
-import type { StreamTurns, Turn } from './stream-turns.js';
-import { ExchangeStream } from './exchange-stream.js';
+import { helloOf } from './connection/make-hello.js';
+import type { StreamConnectionEvents, PipelineDependencies } from './connection/pipeline-dependencies.js';
+import { Exclusions } from './writes/exclusions.js';
+import { WriteIdentity } from './writes/write-identity.js';
+import { StreamWatches } from './watches/stream-watches.js';
+import type { StreamTurns, Turn } from './connection/stream-lock-waiters.js';
+import { ExchangeStream } from './connection/exchange-stream.js';
 import { controlOperation, noOperation, Operation, type OperationBody, type ToResult } from '../shared/operation.js';
 import { OperationQueue } from './operation-queue.js';
 import { OperationWriter } from './operation-writer.js';
-import { preferLeaderForWatch } from './placement.js';
-import { WatchRequests } from './watch-requests.js';
-import type { StreamWatch } from './wire-watch.js';
-import { sizesOf, valueError } from './write-sizes.js';
-import type { Rounds } from '../cluster/rounds.js';
-import { backgroundTimeout, ProcessHold } from '../../base/process-hold.js';
-import { isInternalCall } from '../../base/internal-call.js';
+import { preferLeaderForWatch } from './connection/leader-affinity.js';
+import { WatchRequests } from './watches/watch-requests.js';
+import type { StreamWatch } from './watches/watch-registration.js';
+import { sizesOf, valueError } from './writes/write-sizes.js';
+import type { Rounds } from '../cluster/retry-rounds.js';
+import { backgroundTimeout, ProcessHold } from '../../base/runtime/process-hold.js';
+import { isInternalCall } from '../../base/call-markers/internal-call.js';
 import { PipelineProgress } from './pipeline-progress.js';
-import type { WatchProgress } from './watch-progress.js';
+import type { WatchProgress } from './watches/watch-progress.js';
 
 /**
  * After a long outage, reconnection attempts can be a second apart. A new call waits at most this

@@ -1,5 +1,5 @@
 import type { ResolvedOptions } from '../shared/resolve-options.js';
-import { isTooLate } from '../cluster/too-late.js';
+import { isTooLate } from '../cluster/too-late-to-retry.js';
 import { OperationList, type Operation } from '../shared/operation.js';
 import { ResendPacer } from './resend-pacer.js';
 

@@ -1,5 +1,5 @@
 import type { Reply } from '@zkl/wire';
-import { GarbledReply } from '../cluster/question.js';
+import { GarbledReply } from '../cluster/unary-request.js';
 import { onAbort } from '../../base/signals/on-abort.js';
 import { Deadlines } from './deadlines.js';
 import { attemptsOf } from './operation-errors.js';

@@ -1,10 +1,10 @@
 import type { Operation } from '../shared/operation.js';
-import { AbandonedWrites } from './abandoned-writes.js';
-import type { WriteOrigins } from './write-origins.js';
+import { AbandonedWrites } from './writes/abandoned-writes.js';
+import type { WriteOrigins } from './writes/write-origins.js';
 import type { OperationQueue } from './operation-queue.js';
-import { PendingWrites } from './pending-writes.js';
+import { PendingWrites } from './writes/pending-writes.js';
 import { ReplyWaits, type Prober } from './reply-waits.js';
-import type { WatchProgress } from './watch-progress.js';
+import type { WatchProgress } from './watches/watch-progress.js';
 
 /** The work of the application in one client that a handover may have to wait for. */
 export class ClientActivity {

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { onAbort } from '../../base/signals/on-abort.js';
-import { withResolvers } from '../../base/signals/with-resolvers.js';
+import { withResolvers } from '../../base/promises/with-resolvers.js';
 import { Diagnostics } from '../shared/diagnostics.js';
 import { callerInterruption, Drain } from './drain.js';
 import { inTask, type Task } from './tasks.js';

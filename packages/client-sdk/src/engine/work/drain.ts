@@ -1,10 +1,10 @@
 /** Tracks the running tasks of a client, and times its shutdown. `work.ts` describes the steps. */
 import type { ClientLogFields } from '../../base/api/client-options.js';
 import { makeError, waitTimeout, type ZklError } from '../../base/api/zkl-error.js';
-import { backgroundTimeout, ProcessHold } from '../../base/process-hold.js';
+import { backgroundTimeout, ProcessHold } from '../../base/runtime/process-hold.js';
 import { dispose } from '../../base/signals/join-signals.js';
 import { onAbort } from '../../base/signals/on-abort.js';
-import { withResolvers } from '../../base/signals/with-resolvers.js';
+import { withResolvers } from '../../base/promises/with-resolvers.js';
 import { beginTask, enclosingTasks, HAS_ASYNC_CONTEXT, interrupt, inTask, type Task } from './tasks.js';
 
 /** Well below the 10 s after which Docker kills a process. */

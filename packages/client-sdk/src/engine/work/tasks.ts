@@ -1,6 +1,6 @@
 /** Tracks, by async context, in which of the application's functions the calling code runs. */
-import { createContextStorage, type ContextStorage } from '../../base/async-context.js';
-import { ifPermitted } from '../../base/if-permitted.js';
+import { createContextStorage, type ContextStorage } from '../../base/runtime/async-context.js';
+import { ifPermitted } from '../../base/runtime/if-permitted.js';
 
 /** One run of an application's function. */
 export interface Task {

@@ -23,7 +23,7 @@
  * steps, see `transport/node/exit-guard.ts`.
  */
 import { isZklError } from '../../base/api/zkl-error.js';
-import { ifPermitted } from '../../base/if-permitted.js';
+import { ifPermitted } from '../../base/runtime/if-permitted.js';
 import { joinSignals } from '../../base/signals/join-signals.js';
 import { onAbort } from '../../base/signals/on-abort.js';
 import { callerInterruption, closedError, type Drain } from './drain.js';

@@ -2,8 +2,8 @@ import type { Calls } from '../../client/api/calls.js';
 import type { CreateOptions } from '../../base/api/call-options.js';
 import type { CreateResult } from '../../base/api/results.js';
 import type { CallOptions } from '../../base/api/call-options.js';
-import { recipeWrite } from './hand-over.js';
-import { withFolder } from './own-znode.js';
+import { recipeWrite } from './handover.js';
+import { withFolder } from './ownership/own-znode.js';
 
 /** Creates a TTL znode unless it already exists, along with any missing ancestors. */
 export async function createClaim(

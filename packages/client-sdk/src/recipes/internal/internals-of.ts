@@ -2,7 +2,7 @@
  * Finds the {@link Internals} behind the first argument of a recipe. That need not be the client
  * itself: the declared types allow an object with just a few of its methods.
  */
-import { ifPermitted } from '../../base/if-permitted.js';
+import { ifPermitted } from '../../base/runtime/if-permitted.js';
 import { joinSignals } from '../../base/signals/join-signals.js';
 import { onAbort } from '../../base/signals/on-abort.js';
 import type { Client } from '../../client/api/client.js';

@@ -1,10 +1,10 @@
 import { setImmediate as settle } from 'node:timers/promises';
 import type { TurnReply } from '@zkl/wire';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { withResolvers } from '../../base/signals/with-resolvers.js';
+import { withResolvers } from '../../base/promises/with-resolvers.js';
 import { MemoryQueue, QUEUE_PATH } from '../../testing/memory-queue.js';
 import { Contender, holdIfFree, untilFirst, type QueueTerms } from './contender.js';
-import { LOOK } from './places.js';
+import { LOOK } from './entries-ahead.js';
 
 const LOCK: QueueTerms = { folder: QUEUE_PATH, prefix: 'lock-', isParentRequired: true };
 const READ: QueueTerms = { ...LOCK, prefix: 'read-', waitsFor: (prefix) => prefix !== 'read-' };

@@ -2,20 +2,20 @@ import { LOCK_ENTRY_PREFIX } from '@zkl/wire';
 import { isZklError, makeError } from '../../base/api/zkl-error.js';
 import { toBigint } from '../../base/zxid.js';
 import type { HandoverOptions } from '../../engine/handover.js';
-import type { Turn } from '../../engine/stream/stream-turns.js';
+import type { Turn } from '../../engine/stream/connection/stream-lock-waiters.js';
 import type { Session } from '../../client/api/session.js';
-import { SessionHolding, type AcquireOptions } from '../internal/holding.js';
-import { observedHolding, observedWait } from './observed-locks.js';
-import { giveBack, PATIENTLY, sendNow, type OwnZnode } from '../internal/own-znode.js';
-import { Removal, type OnLoss, type SetListener } from '../internal/removal.js';
-import { LOOK, PlacesAhead, type Ahead } from './places.js';
+import { SessionHolding, type AcquireOptions } from '../internal/ownership/holding.js';
+import { observedHolding, observedWait } from './lock-telemetry.js';
+import { giveBack, PATIENTLY, sendNow, type OwnZnode } from '../internal/ownership/own-znode.js';
+import { Removal, type OnLoss, type SetListener } from '../internal/ownership/deletion-watch.js';
+import { LOOK, PlacesAhead, type Ahead } from './entries-ahead.js';
 import { readFront, type Front } from './queue-front.js';
-import { trackHolder, trackWait, type HolderKind } from './self-wait.js';
-import { takePlace, type OwnPlace, type PlaceTerms } from './take-place.js';
+import { trackHolder, trackWait, type HolderKind } from './self-deadlock.js';
+import { takePlace, type OwnPlace, type PlaceTerms } from './create-entry.js';
 import { limitOf, untilAborted } from '../internal/until-aborted.js';
 import { closedError } from '../../engine/work/drain.js';
-import { INTERNAL_CALL } from '../../base/internal-call.js';
-import { afterHandovers, handOver, takeOver } from '../internal/hand-over.js';
+import { INTERNAL_CALL } from '../../base/call-markers/internal-call.js';
+import { afterHandovers, handOver, takeOver } from '../internal/handover.js';
 
 /** The queue to join, and the entries to wait for. */
 export interface QueueTerms extends PlaceTerms {

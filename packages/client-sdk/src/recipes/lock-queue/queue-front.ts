@@ -4,8 +4,8 @@ import type { ChildrenOptions } from '../../base/api/call-options.js';
 import type { Child, Stat } from '../../base/api/results.js';
 import { isZklError } from '../../base/api/zkl-error.js';
 import type { Session } from '../../client/api/session.js';
-import { PATIENTLY } from '../internal/own-znode.js';
-import { AFTER_DIGITS, canSkip, contenderOf, LOOK, type Place } from './places.js';
+import { PATIENTLY } from '../internal/ownership/own-znode.js';
+import { AFTER_DIGITS, canSkip, contenderOf, LOOK, type Place } from './entries-ahead.js';
 
 /** The queue entry of a contender. */
 export interface Entry extends Place, Child {

@@ -8,10 +8,10 @@ import type { Session } from '../../client/api/session.js';
 import { enclosingTasks } from '../../engine/work/tasks.js';
 import { Work, type Outcome } from '../../engine/work/work.js';
 import { lostError } from './contender.js';
-import { deferred } from '../internal/deferred.js';
-import type { AcquireOptions, Holding, SessionHolding } from '../internal/holding.js';
+import { deferred } from '../internal/defer-cleanup.js';
+import type { AcquireOptions, Holding, SessionHolding } from '../internal/ownership/holding.js';
 import { diagnosticsOf, drainOf } from '../internal/internals-of.js';
-import { refreshFor, SessionUse, type SessionTerms } from '../internal/shared-session.js';
+import { refreshFor, SessionUse, type SessionTerms } from '../internal/sessions/shared-session.js';
 import { limitOf } from '../internal/until-aborted.js';
 
 /** What one call asks for. */

@@ -1,14 +1,14 @@
 import type { Mirror } from '../../base/api/mirror.js';
 import type { Session } from '../../client/api/session.js';
 import { isZklError } from '../../base/api/zkl-error.js';
-import { withResolvers } from '../../base/signals/with-resolvers.js';
-import { deferred } from '../internal/deferred.js';
-import { pause } from '../internal/lasting.js';
-import { PATIENTLY } from '../internal/own-znode.js';
+import { withResolvers } from '../../base/promises/with-resolvers.js';
+import { deferred } from '../internal/defer-cleanup.js';
+import { pause } from '../internal/retry.js';
+import { PATIENTLY } from '../internal/ownership/own-znode.js';
 import { assignPartitions, candidatesOf, type Assignment, type WorkerRecord } from './assignor.js';
 import { formatAssignment, parseAssignment, parseWorker, WORKER_PREFIX } from './records.js';
 import { untilAborted } from '../internal/until-aborted.js';
-import { INTERNAL_CALL } from '../../base/internal-call.js';
+import { INTERNAL_CALL } from '../../base/call-markers/internal-call.js';
 
 /**
  * Keeps the assignment in the znode `path` up to date with the workers, which are its children.

@@ -4,16 +4,16 @@ import { decodeText } from '../../engine/codec/data.js';
 import { joinSignals } from '../../base/signals/join-signals.js';
 import { onAbort } from '../../base/signals/on-abort.js';
 import { Contender } from '../lock-queue/contender.js';
-import type { SessionHolding } from '../internal/holding.js';
+import type { SessionHolding } from '../internal/ownership/holding.js';
 import { diagnosticsOf, drainOf } from '../internal/internals-of.js';
-import { isPassing, pause } from '../internal/lasting.js';
-import { PATIENTLY } from '../internal/own-znode.js';
-import { Removal } from '../internal/removal.js';
+import { isPassing, pause } from '../internal/retry.js';
+import { PATIENTLY } from '../internal/ownership/own-znode.js';
+import { Removal } from '../internal/ownership/deletion-watch.js';
 import { coordinate } from './coordinator.js';
 import { formatWorker, parseAssignment, WORKER_PREFIX, WORKERS } from './records.js';
 import { Work, type Ownership } from '../../engine/work/work.js';
-import { INTERNAL_CALL } from '../../base/internal-call.js';
-import { errorOfCall } from '../internal/error-of-call.js';
+import { INTERNAL_CALL } from '../../base/call-markers/internal-call.js';
+import { errorOfCall } from '../internal/reword-error.js';
 
 /**
  * How many locks a worker requests at a time. Thousands of requests at once would delay the

@@ -1,7 +1,7 @@
 import { checkSetupArguments } from '../../base/options/call-arguments.js';
 import { badArguments, onlyKnown, show, wholeNumber } from '../../base/options/validate.js';
-import { requireExpression, type ScheduleOptions } from './settings.js';
-import { timetableOf } from './timetable.js';
+import { requireExpression, type ScheduleOptions } from './job-settings.js';
+import { timetableOf } from './cron/timetable.js';
 
 /** The search blocks the event loop, which this keeps short. */
 export const PREVIEW_COUNT_MAX = 100;

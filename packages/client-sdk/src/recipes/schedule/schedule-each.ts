@@ -1,11 +1,17 @@
 import type { ZklError } from '../../base/api/zkl-error.js';
-import { bindContext } from '../../base/async-context.js';
+import { bindContext } from '../../base/runtime/async-context.js';
 import { checkClient, checkSetupArguments } from '../../base/options/call-arguments.js';
 import { badArguments, onlyKnown, show } from '../../base/options/validate.js';
 import type { Client } from '../../client/api/client.js';
 import { outsideTasks } from '../../engine/work/tasks.js';
-import { DEFINITION_FIELDS, JobList, type JobDefinition, type NamedRun, type ScheduleEachOptions } from './job-list.js';
-import { OPTIONS, settingsOf } from './settings.js';
+import {
+  DEFINITION_FIELDS,
+  JobList,
+  type JobDefinition,
+  type NamedRun,
+  type ScheduleEachOptions,
+} from './runner/job-list.js';
+import { OPTIONS, settingsOf } from './job-settings.js';
 
 /** This process's instance of a list of jobs. Closing the client closes it too. */
 export interface ScheduledJobs extends AsyncDisposable {

@@ -27,16 +27,16 @@ import { LOCK_ENTRY_PREFIX } from '@zkl/wire';
 import { formatEntryName, SEMAPHORE_ENTRY_DATA } from '@zkl/wire/internal';
 import type { Child, ChildrenPage } from '../../base/api/results.js';
 import { isZklError, type ZklError } from '../../base/api/zkl-error.js';
-import { IMPLICIT_CONTAINER } from '../../base/implicit-container.js';
-import { INTERNAL_CALL } from '../../base/internal-call.js';
+import { IMPLICIT_CONTAINER } from '../../base/call-markers/implicit-container.js';
+import { INTERNAL_CALL } from '../../base/call-markers/internal-call.js';
 import type { Session } from '../../client/api/session.js';
 import { closedError } from '../../engine/work/drain.js';
-import { errorOfCall } from '../internal/error-of-call.js';
-import { PATIENTLY } from '../internal/own-znode.js';
+import { errorOfCall } from '../internal/reword-error.js';
+import { PATIENTLY } from '../internal/ownership/own-znode.js';
 import { untilAborted } from '../internal/until-aborted.js';
-import { AFTER_DIGITS, contenderOf } from '../lock-queue/places.js';
+import { AFTER_DIGITS, contenderOf } from '../lock-queue/entries-ahead.js';
 import { countContenders } from '../lock-queue/queue-front.js';
-import { addEntry, placeIn, takePlace, type OwnPlace, type PlaceTerms } from '../lock-queue/take-place.js';
+import { addEntry, placeIn, takePlace, type OwnPlace, type PlaceTerms } from '../lock-queue/create-entry.js';
 
 /** Leads from the path of a semaphore to the parent znode of its permits. */
 export const PERMITS_SUFFIX = '/permits';

@@ -1,16 +1,16 @@
-import { captureContext, type Context } from '../../base/async-context.js';
+import { captureContext, type Context } from '../../base/runtime/async-context.js';
 import { onAbort } from '../../base/signals/on-abort.js';
-import { withResolvers } from '../../base/signals/with-resolvers.js';
+import { withResolvers } from '../../base/promises/with-resolvers.js';
 import type { Session } from '../../client/api/session.js';
 import { outsideTasks } from '../../engine/work/tasks.js';
-import { afterHandovers } from '../internal/hand-over.js';
-import type { SessionHolding } from '../internal/holding.js';
+import { afterHandovers } from '../internal/handover.js';
+import type { SessionHolding } from '../internal/ownership/holding.js';
 import { internalsOf } from '../internal/internals-of.js';
-import { giveBack, PATIENTLY, sendNow } from '../internal/own-znode.js';
+import { giveBack, PATIENTLY, sendNow } from '../internal/ownership/own-znode.js';
 import { Contender } from '../lock-queue/contender.js';
-import { observedWait } from '../lock-queue/observed-locks.js';
-import { trackWait, type HolderKind } from '../lock-queue/self-wait.js';
-import type { OwnPlace } from '../lock-queue/take-place.js';
+import { observedWait } from '../lock-queue/lock-telemetry.js';
+import { trackWait, type HolderKind } from '../lock-queue/self-deadlock.js';
+import type { OwnPlace } from '../lock-queue/create-entry.js';
 import { PermitQueue, type SemaphoreTerms } from './permit-queue.js';
 
 /** Describes one call's permit. */

@@ -4,9 +4,9 @@ import type { Failed } from '../channel/channel.js';
 import type { EndpointAddress } from '../../base/options/endpoint-address.js';
 import { ownRefusal } from '../errors/call-failure.js';
 import { badArguments, flag, onlyKnown } from '../../base/options/validate.js';
-import { backgroundTimeout } from '../../base/process-hold.js';
-import { bindContext } from '../../base/async-context.js';
-import { redactText } from '../../base/error-text.js';
+import { backgroundTimeout } from '../../base/runtime/process-hold.js';
+import { bindContext } from '../../base/runtime/async-context.js';
+import { redactText } from '../../base/redaction/error-text.js';
 
 /** The minimum time between two calls of the token function, however many calls are refused. */
 const ASK_PAUSE_MS = 1_000;

@@ -3,7 +3,7 @@ import type { Socket } from 'node:net';
 import { isServiceName } from '../../base/options/service-name.js';
 import { loadBuiltin } from '../connection/load-builtin.js';
 import type { Dial } from './dial.js';
-import { Turns } from './turns.js';
+import { Turns } from './srv-selection.js';
 
 type OnLookup = (error: NodeJS.ErrnoException | null, found: string | LookupAddress[], family?: number) => void;
 

@@ -22,7 +22,7 @@ import type { Connection, ConnectionEvents } from '../connection/connection.js';
 import { dialTo, hostOf, makeSocket, type Dial } from './dial.js';
 import { dialByName } from './dial-by-name.js';
 import { TlsConnection } from './tls-connection.js';
-import { TlsMistake } from './tls-mistake.js';
+import { TlsMistake } from './tls-config-error.js';
 
 /** The timeouts for connecting, and then for the server's greeting, in milliseconds. */
 const CONNECT_TIMEOUT_MS = 5_000;

@@ -1,5 +1,5 @@
 import type { MemberOverview, Overview } from '@zkl/client-sdk/inspect';
-import { client } from '../frame/connection.js';
+import { client } from '../app-shell/connection.js';
 import { ConfirmDialog } from '../ui/confirm-dialog.js';
 import { votersOf } from './members.js';
 

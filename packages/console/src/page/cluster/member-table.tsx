@@ -3,7 +3,7 @@ import { memberStateOf } from '@zkl/client-sdk/internal/health';
 import type { ComponentType } from 'preact';
 import { useState } from 'preact/hooks';
 import { bytes, count, epochClass, escapeControls, shortDuration } from '../format.js';
-import { mayInCluster } from '../frame/connection.js';
+import { mayInCluster } from '../app-shell/connection.js';
 import { Zxid } from '../ui/zxid.js';
 import { RemoveDialog, TransferDialog, type MemberDialogProps } from './member-dialogs.js';
 import { classOf, isSafeToStop, lagOf, votersOf } from './members.js';

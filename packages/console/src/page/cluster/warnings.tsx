@@ -8,11 +8,11 @@ import {
 } from '@zkl/client-sdk/internal/problems';
 import { Info, TriangleAlert } from 'lucide';
 import { escapeControls, messageOf, plural } from '../format.js';
-import { usePolled } from '../frame/activity.js';
-import { serverNowMs } from '../frame/cluster-state.js';
-import { readableRoots } from '../frame/connection.js';
-import { outage } from '../frame/heartbeat.js';
-import { linkTo } from '../frame/links.js';
+import { usePolled } from '../app-shell/page-activity.js';
+import { serverNowMs } from '../app-shell/cluster-state.js';
+import { readableRoots } from '../app-shell/connection.js';
+import { outage } from '../app-shell/connection-heartbeat.js';
+import { linkTo } from '../app-shell/view-links.js';
 import { groupOf, readLocks } from '../locks/read-locks.js';
 import { useJobs } from '../schedules/use-jobs.js';
 import { Icon } from '../ui/icon.js';

@@ -4,8 +4,8 @@ import { BookOpen, Crown, LayoutGrid, Lock, Ticket, TriangleAlert, type IconNode
 import type { ComponentChild } from 'preact';
 import { useState } from 'preact/hooks';
 import { count, duration, escapeControls, hex, plural } from '../format.js';
-import { mayInCluster } from '../frame/connection.js';
-import { linkTo } from '../frame/links.js';
+import { mayInCluster } from '../app-shell/connection.js';
+import { linkTo } from '../app-shell/view-links.js';
 import { nameOf } from '../paths.js';
 import { clientLabel } from '../sessions/client-label.js';
 import { SessionState } from '../sessions/session-state.js';

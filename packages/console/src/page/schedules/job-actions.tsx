@@ -1,11 +1,11 @@
 import { Schedules, SCHEDULES_PATH } from '@zkl/client-sdk/internal';
 import { useState } from 'preact/hooks';
 import { escapeControls } from '../format.js';
-import { client, may } from '../frame/connection.js';
-import { navigate } from '../frame/router.js';
+import { client, may } from '../app-shell/connection.js';
+import { navigate } from '../app-shell/router.js';
 import { nameOf, parentOf } from '../paths.js';
 import { ConfirmDialog } from '../ui/confirm-dialog.js';
-import { jobCommand } from '../value/commands.js';
+import { jobCommand } from '../value/equivalent-commands.js';
 import { Time } from './job-facts.js';
 import type { Job } from './read-jobs.js';
 

@@ -1,7 +1,7 @@
 import { describeInstances } from '@zkl/client-sdk/internal';
 import type { JobRun } from '@zkl/client-sdk/web';
 import { escapeControls, escapeLines } from '../format.js';
-import { may } from '../frame/connection.js';
+import { may } from '../app-shell/connection.js';
 import { Empty } from '../ui/empty.js';
 import { PathLink } from '../ui/path-link.js';
 import { JobActions } from './job-actions.js';

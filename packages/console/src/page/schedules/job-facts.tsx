@@ -2,7 +2,7 @@
 import { describeRun, describeTook } from '@zkl/client-sdk/internal';
 import type { JobRun } from '@zkl/client-sdk/web';
 import { ago, duration, escapeControls, shortDuration } from '../format.js';
-import { serverNowMs } from '../frame/cluster-state.js';
+import { serverNowMs } from '../app-shell/cluster-state.js';
 import type { Job } from './read-jobs.js';
 
 const TONES: Readonly<Record<JobRun['outcome'], string>> = {

@@ -1,8 +1,8 @@
 import { lastRunOf } from '@zkl/client-sdk/internal';
 import { useState } from 'preact/hooks';
 import { count, escapeControls, escapeLines, plural } from '../format.js';
-import { linkTo } from '../frame/links.js';
-import { navigate } from '../frame/router.js';
+import { linkTo } from '../app-shell/view-links.js';
+import { navigate } from '../app-shell/router.js';
 import { Empty } from '../ui/empty.js';
 import { Pager, usePaging } from '../ui/pager.js';
 import { SearchField } from '../ui/search-field.js';

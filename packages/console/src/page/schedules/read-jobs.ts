@@ -13,8 +13,8 @@ import {
   statusOf,
 } from '@zkl/client-sdk/internal';
 import type { Client, JobStatus } from '@zkl/client-sdk/web';
-import { serverNowMs } from '../frame/cluster-state.js';
-import { LOCAL } from '../frame/connection.js';
+import { serverNowMs } from '../app-shell/cluster-state.js';
+import { LOCAL } from '../app-shell/connection.js';
 import { childOf, nameOf, parentOf } from '../paths.js';
 
 export interface Job extends JobStatus {

@@ -1,6 +1,6 @@
 import { messageOf } from '../format.js';
-import { may } from '../frame/connection.js';
-import { route } from '../frame/router.js';
+import { may } from '../app-shell/connection.js';
+import { route } from '../app-shell/router.js';
 import { JobDetails } from './job-details.js';
 import { JobList } from './job-list.js';
 import { useJobs } from './use-jobs.js';

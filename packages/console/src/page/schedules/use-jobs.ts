@@ -1,6 +1,6 @@
 import { useRef } from 'preact/hooks';
-import { usePolled, type Polled } from '../frame/activity.js';
-import { readableRoots } from '../frame/connection.js';
+import { usePolled, type Polled } from '../app-shell/page-activity.js';
+import { readableRoots } from '../app-shell/connection.js';
 import { readJobs, type Job } from './read-jobs.js';
 
 const JOB_INTERVAL_MS = 1_000;

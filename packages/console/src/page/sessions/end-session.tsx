@@ -1,9 +1,9 @@
 import { Inspector, type SessionInfo } from '@zkl/client-sdk/inspect';
 import { count, duration, escapeControls, hex, messageOf, plural } from '../format.js';
-import { usePolled } from '../frame/activity.js';
-import { client } from '../frame/connection.js';
+import { usePolled } from '../app-shell/page-activity.js';
+import { client } from '../app-shell/connection.js';
 import { ConfirmDialog } from '../ui/confirm-dialog.js';
-import { reportFailure } from '../ui/failures.js';
+import { reportFailure } from '../ui/action-failures.js';
 import { clientLabel } from './client-label.js';
 
 const PATHS_SHOWN_MAX = 8;

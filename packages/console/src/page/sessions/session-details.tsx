@@ -1,7 +1,7 @@
 import { Inspector } from '@zkl/client-sdk/inspect';
 import { count, hex, messageOf, plural } from '../format.js';
-import { usePolled } from '../frame/activity.js';
-import { linkTo } from '../frame/links.js';
+import { usePolled } from '../app-shell/page-activity.js';
+import { linkTo } from '../app-shell/view-links.js';
 import { Empty } from '../ui/empty.js';
 import { EntryLink } from '../ui/path-link.js';
 import { clientLabel } from './client-label.js';

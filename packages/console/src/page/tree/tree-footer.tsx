@@ -1,8 +1,8 @@
 import { escapeControls, plural } from '../format.js';
-import { may, refusal } from '../frame/connection.js';
-import { outage } from '../frame/heartbeat.js';
-import { linkTo } from '../frame/links.js';
-import { route } from '../frame/router.js';
+import { may, refusal } from '../app-shell/connection.js';
+import { outage } from '../app-shell/connection-heartbeat.js';
+import { linkTo } from '../app-shell/view-links.js';
+import { route } from '../app-shell/router.js';
 import { draftPaths } from '../value/drafts.js';
 import type { RowStats } from './use-stats.js';
 

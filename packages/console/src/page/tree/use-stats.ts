@@ -1,7 +1,7 @@
 import type { Stat } from '@zkl/client-sdk/web';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { repeat } from '../frame/activity.js';
-import { LOCAL } from '../frame/connection.js';
+import { repeat } from '../app-shell/page-activity.js';
+import { LOCAL } from '../app-shell/connection.js';
 
 const REFRESH_MS = 1_000;
 /** How soon a row that has come into view gets its stat. */

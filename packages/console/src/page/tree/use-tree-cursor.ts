@@ -1,5 +1,5 @@
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { navigate } from '../frame/router.js';
+import { navigate } from '../app-shell/router.js';
 import { childOf } from '../paths.js';
 import { keyAction } from './tree-keys.js';
 import type { TreeModel } from './tree-model.js';

@@ -1,5 +1,5 @@
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
-import { repeat } from '../frame/activity.js';
+import { repeat } from '../app-shell/page-activity.js';
 import { isWithin } from '../paths.js';
 import { NAMES_MAX } from './name-range.js';
 import { TreeModel } from './tree-model.js';

@@ -2,7 +2,7 @@ import { Terminal } from 'lucide';
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { escapeControls, failureOf } from '../format.js';
-import { reportFailure } from './failures.js';
+import { reportFailure } from './action-failures.js';
 import { Icon } from './icon.js';
 
 export interface ConfirmDialogProps {

@@ -1,5 +1,5 @@
 import { escapeControls } from '../format.js';
-import { linkTo } from '../frame/links.js';
+import { linkTo } from '../app-shell/view-links.js';
 import { nameOf, parentOf } from '../paths.js';
 
 /** A link to a znode in the tree. The name of `emphasized`, the path or an ancestor, is bold. */

@@ -1,9 +1,9 @@
 import type { Client } from '@zkl/client-sdk/web';
 import { previewValue } from './value-preview.js';
 import { ago, bytes, count, escapeControls } from '../format.js';
-import { usePolled } from '../frame/activity.js';
-import { LOCAL, may } from '../frame/connection.js';
-import { linkTo } from '../frame/links.js';
+import { usePolled } from '../app-shell/page-activity.js';
+import { LOCAL, may } from '../app-shell/connection.js';
+import { linkTo } from '../app-shell/view-links.js';
 import { Empty } from '../ui/empty.js';
 
 const CHILDREN_MAX = 50;

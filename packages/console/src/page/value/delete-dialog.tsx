@@ -1,12 +1,12 @@
 import { findHeldLock, type LockInfo } from '@zkl/client-sdk/inspect';
 import { useState } from 'preact/hooks';
 import { count, escapeControls, hex, plural } from '../format.js';
-import { usePolled } from '../frame/activity.js';
-import { client, LOCAL, mayInCluster } from '../frame/connection.js';
-import { linkTo } from '../frame/links.js';
+import { usePolled } from '../app-shell/page-activity.js';
+import { client, LOCAL, mayInCluster } from '../app-shell/connection.js';
+import { linkTo } from '../app-shell/view-links.js';
 import { nameOf } from '../paths.js';
 import { ConfirmDialog } from '../ui/confirm-dialog.js';
-import { deleteCommand } from './commands.js';
+import { deleteCommand } from './equivalent-commands.js';
 import { deleteZnode, type Znode } from './writes.js';
 
 const POLL_MS = 3_000;

@@ -1,9 +1,9 @@
 import type { Client } from '@zkl/client-sdk/web';
-import { usePolled, type Polled } from '../frame/activity.js';
-import { LOCAL, may } from '../frame/connection.js';
+import { usePolled, type Polled } from '../app-shell/page-activity.js';
+import { LOCAL, may } from '../app-shell/connection.js';
 import { parentOf } from '../paths.js';
 import { Empty } from '../ui/empty.js';
-import { undoCommand } from './commands.js';
+import { undoCommand } from './equivalent-commands.js';
 
 const POLL_MS = 1_000;
 

@@ -1,9 +1,9 @@
 import type { Quota } from '@zkl/client-sdk/web';
 import { useState } from 'preact/hooks';
 import { escapeControls } from '../format.js';
-import { client } from '../frame/connection.js';
+import { client } from '../app-shell/connection.js';
 import { ConfirmDialog } from '../ui/confirm-dialog.js';
-import { quotaCommand } from './commands.js';
+import { quotaCommand } from './equivalent-commands.js';
 import { parseQuota } from './form-numbers.js';
 
 const LIMITS = [

@@ -1,10 +1,10 @@
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
 import { findSyntaxProblem } from '../../syntax.js';
 import { escapeControls, messageOf, plural } from '../format.js';
-import type { Polled } from '../frame/activity.js';
-import { client } from '../frame/connection.js';
+import type { Polled } from '../app-shell/page-activity.js';
+import { client } from '../app-shell/connection.js';
 import { ConfirmDialog } from '../ui/confirm-dialog.js';
-import { createCommand, setCommand } from './commands.js';
+import { createCommand, setCommand } from './equivalent-commands.js';
 import { CreateFields, type CreateForm } from './create-fields.js';
 import { DiffView } from './editor.js';
 import { parseTtl } from './form-numbers.js';

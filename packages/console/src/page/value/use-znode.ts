@@ -1,7 +1,7 @@
 import { isZklError, type Client, type ZnodeHistory } from '@zkl/client-sdk/web';
 import { useRef } from 'preact/hooks';
-import { usePolled, type Polled } from '../frame/activity.js';
-import { identity, LOCAL } from '../frame/connection.js';
+import { usePolled, type Polled } from '../app-shell/page-activity.js';
+import { identity, LOCAL } from '../app-shell/connection.js';
 import { isSameWrite, type Znode } from './writes.js';
 
 const POLL_MS = 500;

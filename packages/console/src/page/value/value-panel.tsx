@@ -1,7 +1,7 @@
 import { Download, Pencil, Plus, Upload } from 'lucide';
 import { useMemo, useState } from 'preact/hooks';
 import { count, escapeControls } from '../format.js';
-import { may } from '../frame/connection.js';
+import { may } from '../app-shell/connection.js';
 import { Icon } from '../ui/icon.js';
 import { ChildrenTable } from './children-table.js';
 import { draftOf } from './drafts.js';

@@ -1,7 +1,7 @@
 import type { ZnodeVersion } from '@zkl/client-sdk/web';
 import { GitCompareArrows, Undo2 } from 'lucide';
 import { useMemo } from 'preact/hooks';
-import { may } from '../frame/connection.js';
+import { may } from '../app-shell/connection.js';
 import { Icon } from '../ui/icon.js';
 import { DownloadButton } from './file-buttons.js';
 import { DiffView, HexView, TextEditor } from './lazy-views.js';

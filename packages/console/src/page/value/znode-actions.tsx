@@ -1,7 +1,7 @@
 import type { QuotaResult } from '@zkl/client-sdk/web';
 import { Gauge, Plus, Trash2 } from 'lucide';
 import { useState } from 'preact/hooks';
-import { may } from '../frame/connection.js';
+import { may } from '../app-shell/connection.js';
 import { Icon } from '../ui/icon.js';
 import { ChildDialog } from './child-dialog.js';
 import { DeleteDialog } from './delete-dialog.js';

@@ -2,8 +2,8 @@ import type { ZnodeDescription } from '@zkl/client-sdk/inspect';
 import type { QuotaResult } from '@zkl/client-sdk/web';
 import { Fragment, type ComponentChildren } from 'preact';
 import { ago, bytes, count, duration, escapeControls, hex } from '../format.js';
-import { may, mayInCluster } from '../frame/connection.js';
-import { linkTo } from '../frame/links.js';
+import { may, mayInCluster } from '../app-shell/connection.js';
+import { linkTo } from '../app-shell/view-links.js';
 import { Zxid } from '../ui/zxid.js';
 import type { Znode } from './writes.js';
 

@@ -1,7 +1,7 @@
 import { toBinary } from '@bufbuild/protobuf';
 import { ErrorDetailSchema } from '@zkl/protocol';
 import type { CallRefusal } from '@zkl/wire';
-import { rejected } from '../../base/failure.js';
+import { rejected } from '../../base/errors/failure.js';
 import type { refusalOf } from '../rpc/rpc-calls.js';
 
 const NONE = new Uint8Array(0);

@@ -23,9 +23,9 @@ import {
   type CallStart,
 } from '@zkl/wire';
 import { PING_RECEIVING } from '@zkl/wire/internal';
-import { HOLDING, type HeldSocket, type Holding } from '../../coordination/owners/holding.js';
+import { HOLDING, type HeldSocket, type Holding } from '../../coordination/client-limits/connection-charges.js';
 import type { AccessControl } from '../../security/auth/access-control.js';
-import { NEEDS } from '../../security/auth/needs.js';
+import { NEEDS } from '../../security/auth/required-rights.js';
 import type { Permit } from '../../security/auth/permit.js';
 import { toConnectError } from '../rpc/connect-error.js';
 import { STREAM_BYTES } from '../rpc/call-charges.js';
@@ -35,9 +35,9 @@ import { refusalOf, type CallAnswer, type RpcCalls } from '../rpc/rpc-calls.js';
 import { frameOf } from '../grpc/grpc-body.js';
 import type { ResolvedPortLimits } from '../../options/port-limits.js';
 import { ControlWindow, ResetBucket } from '../port/flood-limits.js';
-import { rejected, type Failure } from '../../base/failure.js';
+import { rejected, type Failure } from '../../base/errors/failure.js';
 import { DRAINING, refusalIn, UNIMPLEMENTED } from './call-refusal.js';
-import { onClientGone } from './client-gone.js';
+import { onClientGone } from './client-disconnect.js';
 import { BUFFERED_BYTES_MAX, CLOGGED_BYTES, DirectStream, type StreamCarrier } from './direct-stream.js';
 import { UnaryCall, type RunningCall } from './unary-call.js';
 

@@ -1,5 +1,5 @@
 import type { ConnectRouter } from '@connectrpc/connect';
-import type { PlainGrpc } from './plain-grpc.js';
+import type { PlainGrpc } from './grpc-fast-path.js';
 
 /** Returns a router that registers each service both with Connect and with the gRPC fast path. */
 export function addToBoth(router: ConnectRouter, rpc: PlainGrpc): ConnectRouter {

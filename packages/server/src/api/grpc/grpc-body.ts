@@ -5,7 +5,7 @@ import { uploadsOf } from '../port/upload-pings.js';
 import { toConnectError } from '../rpc/connect-error.js';
 import { tooLarge } from '../rpc/request-limits.js';
 import type { PartialRequests } from '../rpc/partial-requests.js';
-import { rejected } from '../../base/failure.js';
+import { rejected } from '../../base/errors/failure.js';
 
 /** A gRPC message's prefix: 1 byte of flags, and its length as a big-endian uint32. */
 export const PREFIX_BYTES = 5;

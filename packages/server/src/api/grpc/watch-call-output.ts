@@ -2,7 +2,7 @@ import { toBinary } from '@bufbuild/protobuf';
 import type { Zxid } from '@zkl/consensus';
 import { WatchBatchSchema, type WatchBatch } from '@zkl/protocol';
 import type { ErrorCode } from '@zkl/wire';
-import { rejected, type Failure } from '../../base/failure.js';
+import { rejected, type Failure } from '../../base/errors/failure.js';
 import { EventBuffer } from '../../coordination/stream/event-buffer.js';
 import type { DeliveryQueue } from '../../coordination/watch/delivery-queue.js';
 import type { EncodedBatch, EventBatch, EventRun } from '../../coordination/watch/shared-events.js';

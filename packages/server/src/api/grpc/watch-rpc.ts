@@ -1,7 +1,7 @@
 import { create, toBinary } from '@bufbuild/protobuf';
 import { WatchRequestSchema, WatchResponseSchema, type WatchRequest } from '@zkl/protocol';
 import type { Permit } from '../../security/auth/permit.js';
-import { rejected } from '../../base/failure.js';
+import { rejected } from '../../base/errors/failure.js';
 import type { UnaryRequests } from '../services/unary-requests.js';
 import { watchStartOf } from '../services/watch-request.js';
 import { openWatch } from '../../coordination/watch/open-watch.js';

@@ -3,7 +3,7 @@ import { deflate, inflate } from 'node:zlib';
 import { Code, ConnectError } from '@connectrpc/connect';
 import { compressionBrotli, compressionGzip } from '@connectrpc/connect-node';
 import type { Compression } from '@connectrpc/connect/protocol';
-import { rejected } from '../../base/failure.js';
+import { rejected } from '../../base/errors/failure.js';
 import { toConnectError } from '../rpc/connect-error.js';
 import { tooLarge } from '../rpc/request-limits.js';
 

@@ -1,15 +1,15 @@
 import { Code } from '@connectrpc/connect';
 import type { AccessControl } from '../../security/auth/access-control.js';
-import { authorizationOf } from '../../security/auth/tokens.js';
+import { authorizationOf } from '../../security/auth/bearer-tokens.js';
 import type { Permit } from '../../security/auth/permit.js';
-import type { Failure } from '../../base/failure.js';
+import type { Failure } from '../../base/errors/failure.js';
 import { BrowserGuard, type BrowserGuardOptions } from './browser-guard.js';
 import { isConsolePath, type ServeConsole } from './console-route.js';
 import type { HttpRequest, HttpResponse } from './http-types.js';
 import { discardRest, endWithAnswer } from './request-body.js';
 import { targetOf } from './request-target.js';
 import { createRpcHandler, type RpcHandlerOptions } from './rpc-handler.js';
-import type { StrangerCalls } from '../rpc/stranger-calls.js';
+import type { StrangerCalls } from '../rpc/ungranted-calls.js';
 
 /** A plain HTTP endpoint on the client port, such as `/metrics`. */
 export interface HttpRoute {

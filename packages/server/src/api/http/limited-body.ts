@@ -1,5 +1,5 @@
 import { toConnectError } from '../rpc/connect-error.js';
-import { rejected } from '../../base/failure.js';
+import { rejected } from '../../base/errors/failure.js';
 import type { PartialRequest, PartialRequestRefusal, PartialRequests, Uploads } from '../rpc/partial-requests.js';
 
 /**

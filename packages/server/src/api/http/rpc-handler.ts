@@ -12,14 +12,14 @@ import { parseTimeout as parseConnectTimeout } from '@connectrpc/connect/protoco
 import { parseTimeout as parseGrpcTimeout } from '@connectrpc/connect/protocol-grpc';
 import { TIMER_MS_MAX } from '@zkl/wire';
 import type { Permit } from '../../security/auth/permit.js';
-import type { Holding } from '../../coordination/owners/holding.js';
+import type { Holding } from '../../coordination/client-limits/connection-charges.js';
 import { chargeCall, CONNECT_CALL_BYTES } from '../rpc/call-charges.js';
 import { toConnectError } from '../rpc/connect-error.js';
 import { ENCODED_RESPONSES, EncodedResponses } from '../rpc/encoded-responses.js';
 import { CALL_HOLDING, JSON_RESPONSE, PERMIT, REMOTE_ADDRESS, RpcCall } from '../rpc/rpc-call.js';
 import { reportRefusal, type WrapHandler } from '../rpc/wrapped-router.js';
 import { BINARY_OPTIONS, requestBytesMax } from '../rpc/request-limits.js';
-import type { Logger } from '../../base/logger.js';
+import type { Logger } from '../../base/logging/logger.js';
 import { checkBody, moveQueryToBody, type BodyRules } from './checked-body.js';
 import { COMPRESSIONS, Decompressor } from './decompress.js';
 import { withTypedError } from '../rpc/framework-errors.js';

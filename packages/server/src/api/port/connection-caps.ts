@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import { reserveOf } from '@zkl/wire';
-import { Holding, HOLDING, type HeldSocket } from '../../coordination/owners/holding.js';
-import type { Owners } from '../../coordination/owners/owners.js';
+import { Holding, HOLDING, type HeldSocket } from '../../coordination/client-limits/connection-charges.js';
+import type { Owners } from '../../coordination/client-limits/owners.js';
 import type { ResolvedPortLimits } from '../../options/port-limits.js';
 import type { DescriptorReserve } from './descriptor-reserve.js';
 import type { Capacity } from './tls-memory.js';

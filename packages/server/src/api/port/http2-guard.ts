@@ -2,7 +2,7 @@ import { constants, type Http2Session, type ServerHttp2Session, type ServerHttp2
 import { ControlFrames, ResetBucket } from './flood-limits.js';
 import { UnreadChunks } from './unread-chunks.js';
 import { UPLOAD_PING_MS, UploadPings } from './upload-pings.js';
-import { HOLDING, type HeldSocket } from '../../coordination/owners/holding.js';
+import { HOLDING, type HeldSocket } from '../../coordination/client-limits/connection-charges.js';
 import type { ResolvedPortLimits } from '../../options/port-limits.js';
 
 /** Sizes of the HTTP/2 frames that acknowledge a PING and a SETTINGS frame. */

@@ -1,8 +1,8 @@
 import { EventEmitter } from 'node:events';
 import { Socket } from 'node:net';
 import { expect, it } from 'vitest';
-import { silentLogger } from '../../base/logger.js';
-import { Owners } from '../../coordination/owners/owners.js';
+import { silentLogger } from '../../base/logging/logger.js';
+import { Owners } from '../../coordination/client-limits/owners.js';
 import { resolvePortLimits } from '../../options/port-limits.js';
 import { ConnectionCaps } from './connection-caps.js';
 import { DescriptorReserve } from './descriptor-reserve.js';

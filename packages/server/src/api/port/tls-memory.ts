@@ -1,6 +1,6 @@
 import type { EventEmitter } from 'node:events';
 import { reserveOf } from '@zkl/wire';
-import { anonymousBytes, cachedMemoryBytes, MEMORY_BYTES_MIN } from '../../options/memory.js';
+import { anonymousBytes, cachedMemoryBytes, MEMORY_BYTES_MIN } from '../../options/memory-warnings.js';
 
 /** A TLS connection with a session. `clientMemory` covers only its small part on the heap. */
 const CONNECTION_BYTES = 80 * 1024;

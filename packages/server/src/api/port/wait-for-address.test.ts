@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import type { PortError } from '../../base/port-error.js';
-import { portErrorOf } from '../../base/port-error.js';
+import type { PortError } from '../../base/errors/port-error.js';
+import { portErrorOf } from '../../base/errors/port-error.js';
 import { waitForAddress } from './wait-for-address.js';
 
 const failed = (code: string): PortError => portErrorOf(Object.assign(new Error(code), { code }), 'db1', 7001);

@@ -1,5 +1,5 @@
-import type { Failure } from '../../base/failure.js';
-import { Holding, HOLDING, type HeldSocket } from '../../coordination/owners/holding.js';
+import type { Failure } from '../../base/errors/failure.js';
+import { Holding, HOLDING, type HeldSocket } from '../../coordination/client-limits/connection-charges.js';
 import type { Permit } from '../../security/auth/permit.js';
 
 /** The heap that a call takes, as measured, without and with the Connect library. */

@@ -6,7 +6,7 @@ import { findTrailerError } from '@connectrpc/connect/protocol-grpc';
 import { ErrorDetailSchema, type ErrorDetail } from '@zkl/protocol';
 import type { ErrorCode } from '@zkl/state-machine';
 import { errorDetail } from './connect-error.js';
-import { rejected } from '../../base/failure.js';
+import { rejected } from '../../base/errors/failure.js';
 
 /**
  * Adds zkl's typed `ErrorDetail` to errors that Connect raises before a service runs, such as an

@@ -1,7 +1,7 @@
 import type { DescMethod } from '@bufbuild/protobuf';
 import type { ConnectRouter } from '@connectrpc/connect';
 import { toConnectError } from './connect-error.js';
-import { rejected } from '../../base/failure.js';
+import { rejected } from '../../base/errors/failure.js';
 import { permitOf } from './rpc-call.js';
 import { wrapped, type Handler } from './wrapped-router.js';
 

@@ -7,8 +7,8 @@
 import { fromBinary, ScalarType, type DescField, type DescMessage, type MessageShape } from '@bufbuild/protobuf';
 import { BinaryReader, WireType } from '@bufbuild/protobuf/wire';
 import { Code, ConnectError } from '@connectrpc/connect';
-import { rejected } from '../../base/failure.js';
-import { needsGrant } from '../../security/auth/needs.js';
+import { rejected } from '../../base/errors/failure.js';
+import { needsGrant } from '../../security/auth/required-rights.js';
 import { toConnectError } from './connect-error.js';
 
 /** Size limit of a message from a caller that may have no grant. The longest bearer token fits. */

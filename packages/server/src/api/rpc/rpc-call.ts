@@ -1,6 +1,6 @@
 import type { IncomingHttpHeaders } from 'node:http2';
 import { createContextKey, type HandlerContext } from '@connectrpc/connect';
-import type { Holding } from '../../coordination/owners/holding.js';
+import type { Holding } from '../../coordination/client-limits/connection-charges.js';
 import type { Permit } from '../../security/auth/permit.js';
 
 /** The key under which Connect's handler context stores the caller's permit. */

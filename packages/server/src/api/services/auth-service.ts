@@ -6,7 +6,7 @@ import type { Permit } from '../../security/auth/permit.js';
 import type { PolicyStatus } from '../../security/auth/policy-status.js';
 import { CLUSTER_RIGHT_NAMES } from '../../security/auth/rights.js';
 import { toConnectError } from '../rpc/connect-error.js';
-import { rejected } from '../../base/failure.js';
+import { rejected } from '../../base/errors/failure.js';
 import { permitOf, RpcCall } from '../rpc/rpc-call.js';
 
 const DIRECT_ONLY =

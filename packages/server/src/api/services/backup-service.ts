@@ -9,13 +9,13 @@ import {
   type BackupSummarySchema,
   type ReadLogRequest,
 } from '@zkl/protocol';
-import { NEEDS, type Requirement } from '../../security/auth/needs.js';
+import { NEEDS, type Requirement } from '../../security/auth/required-rights.js';
 import type { BackupOrigin, Page } from '../../backup/backup-pages.js';
 import type { BackupSender } from '../../backup/backup-sender.js';
 import { joinRecords } from '../../backup/records.js';
 import type { Coordination } from '../../coordination/coordination.js';
 import { toConnectError } from '../rpc/connect-error.js';
-import { rejected, type Failure } from '../../base/failure.js';
+import { rejected, type Failure } from '../../base/errors/failure.js';
 import { permitOf } from '../rpc/rpc-call.js';
 import type { UnaryRequests } from './unary-requests.js';
 import { zxidFromBigint, zxidToBigint } from '../../base/zxid-codec.js';

@@ -10,7 +10,7 @@ import {
 } from '@zkl/state-machine';
 import type { Quota } from '@zkl/wire';
 import { LatestResult, type Computed } from '../../base/latest-result.js';
-import { isDiscardedRead } from '../../base/snapshot-load.js';
+import { isDiscardedRead } from '../../base/errors/snapshot-load-failure.js';
 import { zxidToBigint } from '../../base/zxid-codec.js';
 
 /** A scan is reused for this multiple of its cost, which limits scanning to 5 % of the time. */

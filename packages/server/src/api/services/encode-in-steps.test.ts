@@ -25,7 +25,7 @@ import { answerOne } from '../../coordination/request/answer-query.js';
 import { TestTree } from '../../testing/test-tree.js';
 import { JSON_RESPONSE } from '../rpc/rpc-call.js';
 import { encodeMultiRead, encodePage } from './encode-in-steps.js';
-import { childrenMessage, resultMessage } from './reply-messages.js';
+import { childrenMessage, resultMessage } from './read-responses.js';
 
 const tree = new TestTree();
 const paths = ['/a', ...Array.from({ length: 1_001 }, (_, n) => `/a/"é${n}`)];

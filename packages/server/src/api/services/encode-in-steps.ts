@@ -9,7 +9,7 @@ import * as p from '@zkl/protocol';
 import type { ReadSteps } from '@zkl/state-machine';
 import type { ChildrenReply, SingleReply } from '@zkl/wire';
 import { headerOf, JSON_RESPONSE, RpcCall } from '../rpc/rpc-call.js';
-import { childMessage, childrenMessage, resultMessage } from './reply-messages.js';
+import { childMessage, childrenMessage, resultMessage } from './read-responses.js';
 
 export const STEP_CHILDREN = 128;
 const PAGE = p.ListChildrenResponseSchema;

@@ -8,9 +8,9 @@ import {
   type PastVersion,
   type ZnodeStateMachine,
 } from '@zkl/state-machine';
-import { NEEDS } from '../../security/auth/needs.js';
+import { NEEDS } from '../../security/auth/required-rights.js';
 import type { Permit } from '../../security/auth/permit.js';
-import { rejected } from '../../base/failure.js';
+import { rejected } from '../../base/errors/failure.js';
 import { pathFailure } from './request-checks.js';
 import { statToProto } from '../../coordination/watch/stat-codec.js';
 import type { UnaryRequests } from './unary-requests.js';

@@ -14,8 +14,8 @@ import {
 } from '@zkl/protocol';
 import type { ClusterRules } from '@zkl/state-machine';
 import { SESSIONS_LIMIT_MAX, VALUE_BYTES_LIMIT_MAX, type Command, type LevelPlan } from '@zkl/wire';
-import type { MemberLevel } from '../../replica/levels/next-step.js';
-import { badArguments, rejected, type Failure } from '../../base/failure.js';
+import type { MemberLevel } from '../../replica/feature-levels/plan-next-step.js';
+import { badArguments, rejected, type Failure } from '../../base/errors/failure.js';
 import type { UnaryRequests } from './unary-requests.js';
 
 /** Dependencies of the calls for the feature level and the cluster limits. */

@@ -9,13 +9,13 @@ import {
   type ResponseHeader,
 } from '@zkl/protocol';
 import { ERROR_CODES, isValidPath } from '@zkl/wire';
-import { badArguments, type Failure } from '../../base/failure.js';
+import { badArguments, type Failure } from '../../base/errors/failure.js';
 import { zxidToBigint } from '../../base/zxid-codec.js';
-import { Acquisition } from '../../coordination/lock/acquisition.js';
-import { formatLease, parseLease, type Lease } from '../../coordination/lock/lease.js';
-import { failIf, LockCall, LockError, type LockDependencies } from '../../coordination/lock/lock-call.js';
-import { entryPrefixOf } from '../../coordination/lock/repeat.js';
-import { LeasePriority, release, renew } from '../../coordination/lock/use-lease.js';
+import { Acquisition } from '../../coordination/lock-service/acquisition.js';
+import { formatLease, parseLease, type Lease } from '../../coordination/lock-service/lease.js';
+import { failIf, LockCall, LockError, type LockDependencies } from '../../coordination/lock-service/lock-call.js';
+import { entryPrefixOf } from '../../coordination/lock-service/repeated-acquire.js';
+import { LeasePriority, release, renew } from '../../coordination/lock-service/renew-and-release.js';
 import { pathFailure, valueFailure } from './request-checks.js';
 import type { UnaryRequests } from './unary-requests.js';
 

@@ -8,7 +8,7 @@ import {
   type ListMembersResponse,
   type MemberSchema,
 } from '@zkl/protocol';
-import { badArguments, rejected } from '../../base/failure.js';
+import { badArguments, rejected } from '../../base/errors/failure.js';
 import { deadlineOf } from '../../coordination/request/deadline.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 import type { MemberRequest } from '../../peer/messages/member-request.js';

@@ -2,7 +2,7 @@ import { create } from '@bufbuild/protobuf';
 import type { ServiceImpl } from '@connectrpc/connect';
 import { GuessResponseSchema, ReadResponseSchema, WriteResponseSchema, type RegisterService } from '@zkl/protocol';
 import { QUERY_REGISTER } from '@zkl/wire';
-import { QUERY_NEEDS } from '../../security/auth/needs.js';
+import { QUERY_NEEDS } from '../../security/auth/required-rights.js';
 import type { UnaryRequests } from './unary-requests.js';
 import { checked, valueFailure } from './request-checks.js';
 import { zxidToBigint } from '../../base/zxid-codec.js';

@@ -13,12 +13,12 @@ import {
   ZnodeService,
 } from '@zkl/protocol';
 import type { Coordination } from '../../coordination/coordination.js';
-import type { FeatureLevels } from '../../replica/levels/feature-levels.js';
+import type { FeatureLevels } from '../../replica/feature-levels/feature-levels.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 import type { ClusterView } from '../../replica/cluster-view.js';
 import { valueBytesPossible } from '../../options/message-sizes.js';
 import type { OpenStream } from '../rpc/rpc-stream.js';
-import { isDiscardedRead, LOADING } from '../../base/snapshot-load.js';
+import { isDiscardedRead, LOADING } from '../../base/errors/snapshot-load-failure.js';
 import { toConnectError } from '../rpc/connect-error.js';
 import { wrapped, type WrapHandler } from '../rpc/wrapped-router.js';
 import { authService } from './auth-service.js';

@@ -1,6 +1,6 @@
 import type { Zxid } from '@zkl/consensus';
 import type { SessionRef } from '@zkl/protocol';
-import { badArguments, type Failure } from '../../base/failure.js';
+import { badArguments, type Failure } from '../../base/errors/failure.js';
 import { zxidFromBigint } from '../../base/zxid-codec.js';
 import type { SessionCredentials } from '../../coordination/session/session-access.js';
 

@@ -25,8 +25,8 @@ import {
   type TransactionOperation,
   type TransactionResult,
 } from '@zkl/wire';
-import { badArguments, type Failure } from '../../base/failure.js';
-import { readCreate } from './create-mode.js';
+import { badArguments, type Failure } from '../../base/errors/failure.js';
+import { readCreate } from './create-request.js';
 import { failureDetail } from '../../coordination/watch/failure-detail.js';
 import { pathFailure, valueFailure } from './request-checks.js';
 import { statToProto } from '../../coordination/watch/stat-codec.js';

@@ -17,15 +17,15 @@ import {
   type Result,
   type ZnodeStateMachine,
 } from '@zkl/state-machine';
-import { NEEDS } from '../../security/auth/needs.js';
+import { NEEDS } from '../../security/auth/required-rights.js';
 import type { Permit } from '../../security/auth/permit.js';
 import { toConnectError } from '../rpc/connect-error.js';
-import type { Client, Owners } from '../../coordination/owners/owners.js';
-import type { ReplicatedLimits } from '../../coordination/owners/replicated-limits.js';
+import type { Client, Owners } from '../../coordination/client-limits/owners.js';
+import type { ReplicatedLimits } from '../../coordination/client-limits/replicated-limits.js';
 import type { Admission } from '../../coordination/request/admission.js';
 import { admitWrite, type WriteRules } from '../../coordination/request/admit-write.js';
 import { deadlineOf, type GiveUp } from '../../coordination/request/deadline.js';
-import { rejected, type Failure } from '../../base/failure.js';
+import { rejected, type Failure } from '../../base/errors/failure.js';
 import { noLeader } from '../../coordination/request/leader-wait.js';
 import { awaitRead, type ReadPathDependencies } from '../../coordination/request/read-path.js';
 import { WriteCompletion } from '../../coordination/request/write-completion.js';
@@ -35,7 +35,7 @@ import {
   type WriteReply,
   type WriteRequest,
 } from '../../coordination/request/write-path.js';
-import type { LevelGate } from '../../replica/levels/level-gate.js';
+import type { LevelGate } from '../../replica/feature-levels/level-gate.js';
 import { addressOf, permitOf } from '../rpc/rpc-call.js';
 import {
   awaitedBy,

@@ -13,8 +13,8 @@ import {
   type ZnodeService,
 } from '@zkl/protocol';
 import type { Command, Quota } from '@zkl/wire';
-import { badArguments, rejected, type Failure } from '../../base/failure.js';
-import { readCreate } from './create-mode.js';
+import { badArguments, rejected, type Failure } from '../../base/errors/failure.js';
+import { readCreate } from './create-request.js';
 import type { UnaryRequests } from './unary-requests.js';
 import { checked, pathFailure, valueFailure } from './request-checks.js';
 import { statToProto } from '../../coordination/watch/stat-codec.js';

@@ -4,7 +4,7 @@ import { formatZxid } from '@zkl/consensus';
 import { ErrorDetailSchema, type ResponseHeader } from '@zkl/protocol';
 import { failSpan, quietly, type Telemetry, type TelemetrySpan } from '@zkl/wire';
 import type { ServerOptions } from '../../options/resolve-options.js';
-import { shownPath } from '../../base/failure.js';
+import { shownPath } from '../../base/errors/failure.js';
 import { headerOf, RpcCall } from '../rpc/rpc-call.js';
 import type { WrapHandler } from '../rpc/wrapped-router.js';
 import { zxidFromBigint } from '../../base/zxid-codec.js';

@@ -2,8 +2,8 @@ import { dirname } from 'node:path';
 import { compareZxid } from '@zkl/consensus';
 import { backupsIn } from '../backup-file.js';
 import { BackupError, loadBackup, readBackupHead, type BackupHead, type Until } from '../index.js';
-import { ServerError } from '../../base/server-error.js';
-import { hexOf } from '../../replica/identity/ids.js';
+import { ServerError } from '../../base/errors/server-error.js';
+import { hexOf } from '../../replica/generate-ids.js';
 import { oldMembersOf, type Source } from './source.js';
 
 /** What follows the cluster id and UUID in a name that `zkl backup save` has chosen. */

@@ -2,9 +2,9 @@ import { joinOperations, type LoggedMemberList, type ServerId } from '@zkl/conse
 import type { RestoredData } from '@zkl/log-store';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
 import { encodeCommand, LEVEL_OF_MEMBERS, LEVEL_OF_RULES } from '@zkl/wire';
-import { ServerError } from '../../base/server-error.js';
+import { ServerError } from '../../base/errors/server-error.js';
 import { initialListOf } from '../../replica/membership.js';
-import { newDataIncarnation } from '../../replica/identity/ids.js';
+import { newDataIncarnation } from '../../replica/generate-ids.js';
 import { idsOf } from '../../options/members.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 

@@ -11,10 +11,10 @@ import { resolve } from 'node:path';
 import { isDataFolder, lockFolder, LogStoreError, refuseUnfinishedRestore } from '@zkl/log-store';
 import { STANDARD_INPUT } from '../frames.js';
 import { isFollowFolder, type Until } from '../index.js';
-import { ServerError } from '../../base/server-error.js';
+import { ServerError } from '../../base/errors/server-error.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 import { newestBackupIn, readBackupSource } from './backup-source.js';
-import { readFolderSource } from './folder-source.js';
+import { readFolderSource } from './data-directory-source.js';
 import type { Source } from './source.js';
 
 /** A restore source that has been located but not read yet. */

@@ -1,5 +1,5 @@
-import { readZxid } from '../../base/pasted-moment.js';
-import { ServerError } from '../../base/server-error.js';
+import { readZxid } from '../../base/command-line/parse-zxid-or-time.js';
+import { ServerError } from '../../base/errors/server-error.js';
 import { zxidFromBigint } from '../../base/zxid-codec.js';
 import type { RestoreRequest } from './restore-types.js';
 

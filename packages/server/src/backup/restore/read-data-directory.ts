@@ -4,12 +4,19 @@ import { compareZxid, formatZxid, sameZxid, ZXID_ZERO } from '@zkl/consensus';
 import { isDataFolder, LogStoreError, readStoppedFolder, type StoppedFolder } from '@zkl/log-store';
 import { ChangeHistory, ChangeView, DEFAULT_LIMITS, SnapshotDamagedError } from '@zkl/state-machine';
 import { BackupError, unreadable, unusable } from '../backup-error.js';
-import type { BackupHead } from '../heads.js';
+import type { BackupHead } from '../headers.js';
 import type { LoadedBackup } from '../load-backup.js';
 import { BLOCK_BYTES_MAX, BLOCK_CHANGES_MAX, type ChangeVisitor, type replayChanges } from '../replay-changes.js';
-import { momentOf, type Until } from '../until.js';
-import { ServerError } from '../../base/server-error.js';
-import { replayLimitsOf, searchFolder, sourceOf, stateOf, usableSnapshots, warningsAbout } from './folder-source.js';
+import { momentOf, type Until } from '../restore-point.js';
+import { ServerError } from '../../base/errors/server-error.js';
+import {
+  replayLimitsOf,
+  searchFolder,
+  sourceOf,
+  stateOf,
+  usableSnapshots,
+  warningsAbout,
+} from './data-directory-source.js';
 
 type Loaded = Pick<LoadedBackup, 'state' | 'warnings' | 'latestZxid'> & { readonly head: Pick<BackupHead, 'history'> };
 

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
-import { readTextFileSync } from '../../base/read-text-file.js';
-import { ServerError } from '../../base/server-error.js';
-import { dataBytesByMemory } from '../../options/memory.js';
+import { readTextFileSync } from '../../base/files/read-text-file.js';
+import { ServerError } from '../../base/errors/server-error.js';
+import { dataBytesByMemory } from '../../options/memory-warnings.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 import { parsePolicy } from '../../security/auth/parse-policy.js';
 import { aclBypass } from '../../security/auth/policy-status.js';

@@ -8,10 +8,10 @@ import {
   type ServerClients,
   type SessionInfo,
 } from '@zkl/protocol';
-import { outcomeUnknown, rejected, type Failure } from '../../base/failure.js';
-import type { Logger } from '../../base/logger.js';
+import { outcomeUnknown, rejected, type Failure } from '../../base/errors/failure.js';
+import type { Logger } from '../../base/logging/logger.js';
 import { zxidFromBigint, zxidToBigint } from '../../base/zxid-codec.js';
-import { PeerQueries, QUERY_TIMEOUT_MS, type PeerQuery, type PeerResponse } from '../../peer/calls/peer-queries.js';
+import { PeerQueries, QUERY_TIMEOUT_MS, type PeerQuery, type PeerResponse } from '../../peer/peer-queries.js';
 import type { Replica } from '../../replica/replica.js';
 import type { SessionExpirer } from '../session/session-expirer.js';
 import type { Attachments } from '../stream/attachments.js';

@@ -1,9 +1,9 @@
 import type { ServerId } from '@zkl/consensus';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
 import { decodeCommand, KIND_MASK, KIND_SET, reserveOf, tagOf } from '@zkl/wire';
-import type { Logger } from '../../base/logger.js';
+import type { Logger } from '../../base/logging/logger.js';
 import type { Propose } from '../session/session-endings.js';
-import { ReserveShares } from './reserve-shares.js';
+import { ReserveShares } from './data-reserve-shares.js';
 import {
   changesNothing,
   createdOrDeletedBy,

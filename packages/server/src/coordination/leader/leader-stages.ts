@@ -1,5 +1,5 @@
 import type { Zxid } from '@zkl/consensus';
-import type { Logger } from '../../base/logger.js';
+import type { Logger } from '../../base/logging/logger.js';
 import type { Replica } from '../../replica/replica.js';
 import { SessionEndings, type Propose } from '../session/session-endings.js';
 import { DataLimit } from './data-limit.js';

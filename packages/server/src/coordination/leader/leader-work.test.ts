@@ -12,7 +12,7 @@ import {
 } from '@zkl/wire';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { TestCoordination, type TestSettings } from '../../testing/test-coordination.js';
-import { MARK_PERIOD_MS } from '../session/time-marks.js';
+import { MARK_PERIOD_MS } from '../reaper/elapsed-time-marks.js';
 
 let server: TestCoordination;
 const NOT_LEADER = { kind: 'refused', reason: 'notLeader' } as const;

@@ -1,6 +1,6 @@
 import { CommandReader, encodeCommand, HAS_SESSION, KIND_MASK, KIND_SESSION_CLOSE, tagOf } from '@zkl/wire';
 import { hasImplicitMarker } from '@zkl/wire/internal';
-import type { LevelGate } from '../../replica/levels/level-gate.js';
+import type { LevelGate } from '../../replica/feature-levels/level-gate.js';
 import type { DataLimit } from './data-limit.js';
 import type { Propose, SessionEndings } from '../session/session-endings.js';
 import { WaitingWrites, type Offer } from './waiting-writes.js';

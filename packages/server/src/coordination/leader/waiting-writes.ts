@@ -1,5 +1,5 @@
 import { CommandReader, IS_ORDERED, readUtf8, tagOf } from '@zkl/wire';
-import type { ProposalReply } from '../../base/proposal.js';
+import type { ProposalReply } from '../../base/proposal-reply.js';
 import type { Fit } from './data-limit.js';
 
 type Done = (reply: ProposalReply) => void;

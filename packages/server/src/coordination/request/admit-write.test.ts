@@ -1,7 +1,7 @@
 import { runInNewContext } from 'node:vm';
 import { encodeCommand, KIND_AS, KIND_SET_LIMITS, LEVEL_OF_CALLERS, MAY_USE_RESERVE } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
-import { rejected } from '../../base/failure.js';
+import { rejected } from '../../base/errors/failure.js';
 import { admitWrite } from './admit-write.js';
 import { CLIENT, rulesOf } from '../../testing/test-admit.js';
 import { permitFor } from '../../testing/test-permit.js';

@@ -18,9 +18,9 @@ import {
   type Reply,
   type SingleReply,
 } from '@zkl/wire';
-import { QUERY_NEEDS } from '../../security/auth/needs.js';
+import { QUERY_NEEDS } from '../../security/auth/required-rights.js';
 import type { Permit } from '../../security/auth/permit.js';
-import { shownPath } from '../../base/failure.js';
+import { shownPath } from '../../base/errors/failure.js';
 
 /** Maximum number of reads in one multi-read request. */
 export const MULTI_READS_MAX = 1_024;

@@ -1,5 +1,5 @@
-import type { Client } from '../owners/owners.js';
-import type { ReplicatedLimits } from '../owners/replicated-limits.js';
+import type { Client } from '../client-limits/owners.js';
+import type { ReplicatedLimits } from '../client-limits/replicated-limits.js';
 
 /** The range of session timeouts that this server grants. */
 export interface SessionTimeouts {
@@ -12,8 +12,8 @@ const TIMEOUT_DEFAULT_MS = 10_000;
 
 /**
  * Returns the timeout for a `sessionOpen`: the requested one (0 for the default), clamped to the
- * server's limits, and marked for the caller (`session-mark.ts`) and for the reserve of sessions.
- * Call it once for each open, because it counts the open as in flight.
+ * server's limits, and marked for the caller (`session-caller-mark.ts`) and for the reserve of
+ * sessions. Call it once for each open, because it counts the open as in flight.
  */
 export function grantedTimeoutMs(
   { limits, replicatedLimits }: { limits: SessionTimeouts; replicatedLimits: Pick<ReplicatedLimits, 'opening'> },

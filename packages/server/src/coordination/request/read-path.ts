@@ -1,10 +1,10 @@
 import type { RefusalReason, Zxid } from '@zkl/consensus';
 import type { ReadSteps } from '@zkl/state-machine';
 import type { ClusterView } from '../../replica/cluster-view.js';
-import { LOADING } from '../../base/snapshot-load.js';
+import { LOADING } from '../../base/errors/snapshot-load-failure.js';
 import type { RollbackDetector } from '../rollback/rollback-detector.js';
 import type { GiveUp } from './deadline.js';
-import { readTimedOut, rejected, type Failure } from '../../base/failure.js';
+import { readTimedOut, rejected, type Failure } from '../../base/errors/failure.js';
 import { LeaderWait, noData, noLeader, type QuorumCheck } from './leader-wait.js';
 import type { ReadSlices } from './read-slices.js';
 

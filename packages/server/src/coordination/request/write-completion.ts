@@ -8,10 +8,10 @@ import {
   type ErrorCode,
   type Result,
 } from '@zkl/wire';
-import type { Failure } from '../../base/failure.js';
-import type { Client } from '../owners/owners.js';
-import type { ReplicatedLimits } from '../owners/replicated-limits.js';
-import { resultOfParents } from './parents.js';
+import type { Failure } from '../../base/errors/failure.js';
+import type { Client } from '../client-limits/owners.js';
+import type { ReplicatedLimits } from '../client-limits/replicated-limits.js';
+import { resultOfParents } from './create-parents.js';
 import type { WriteReply } from './write-path.js';
 
 const QUOTA_NEEDS_ADMIN =

@@ -4,7 +4,7 @@ import { encodeResult, type Result } from '@zkl/state-machine';
 import { describe, expect, it } from 'vitest';
 import type { ForwardReply } from '../../peer/messages/forward-reply.js';
 import { ClusterView } from '../../replica/cluster-view.js';
-import type { ProposalReply } from '../../base/proposal.js';
+import type { ProposalReply } from '../../base/proposal-reply.js';
 import { submitWrite, type WritePathDependencies, type WriteReply } from './write-path.js';
 import { WriteWindow } from './write-window.js';
 

@@ -3,10 +3,10 @@ import { decodeResult, type Result } from '@zkl/state-machine';
 import type { ForwardReply } from '../../peer/messages/forward-reply.js';
 import type { ClusterView } from '../../replica/cluster-view.js';
 import type { GiveUp } from './deadline.js';
-import { outcomeUnknown, rejected, type Failure } from '../../base/failure.js';
+import { outcomeUnknown, rejected, type Failure } from '../../base/errors/failure.js';
 import { LeaderWait, noLeader, type QuorumCheck } from './leader-wait.js';
-import type { ProposalRefusal, ProposalReply } from '../../base/proposal.js';
-import { afterRefusal, leaderForWrites, Backoff } from './write-rule.js';
+import type { ProposalRefusal, ProposalReply } from '../../base/proposal-reply.js';
+import { afterRefusal, leaderForWrites, Backoff } from './write-retry.js';
 import { WriteSender, type WriteWindow } from './write-window.js';
 
 /** The server components that carry a unary write to the leader. */

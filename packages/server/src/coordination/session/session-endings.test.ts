@@ -3,7 +3,7 @@ import { ChangeView } from '@zkl/state-machine';
 import { encodeCommand, type Command, type Result } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
 import { ProposalGate } from '../leader/proposal-gate.js';
-import type { ProposalRefusal, ProposalReply } from '../../base/proposal.js';
+import type { ProposalRefusal, ProposalReply } from '../../base/proposal-reply.js';
 import { TestTree, turns } from '../../testing/test-tree.js';
 import { SessionEndings } from './session-endings.js';
 

@@ -1,6 +1,6 @@
 import * as w from '@zkl/wire';
 import { COMMAND_KINDS } from '@zkl/wire/internal';
-import { Durations } from '../../base/durations.js';
+import { Durations } from '../../base/duration-histogram.js';
 
 /**
  * All operation kinds share one index range: write commands, then queries, then other operations.

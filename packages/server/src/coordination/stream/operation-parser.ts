@@ -8,11 +8,11 @@ import {
   KIND_MASK,
   OperationReader,
 } from '@zkl/wire';
-import { rejected } from '../../base/failure.js';
+import { rejected } from '../../base/errors/failure.js';
 import { CallerStamper } from '../../security/auth/caller-stamper.js';
-import { CLASS_NEEDS } from '../../security/auth/needs.js';
+import { CLASS_NEEDS } from '../../security/auth/required-rights.js';
 import type { Permit } from '../../security/auth/permit.js';
-import type { Client } from '../owners/owners.js';
+import type { Client } from '../client-limits/owners.js';
 import { admitWrite, type CheckWrite } from '../request/admit-write.js';
 import { WriteCompletion } from '../request/write-completion.js';
 import { commandFailure } from './check-write.js';

@@ -22,7 +22,7 @@ import type { StreamOperation } from './stream-operation.js';
 import type { StreamOutput } from './stream-output.js';
 import type { StreamWatches } from './stream-watches.js';
 import type { StreamWrite } from './stream-write.js';
-import type { Owner } from '../owners/owners.js';
+import type { Owner } from '../client-limits/owners.js';
 
 /** What an `OperationReplier` needs of the stream that owns it. */
 export interface ReplierStream {

@@ -1,5 +1,5 @@
 import { compareZxid, ZXID_ZERO, type Zxid } from '@zkl/consensus';
-import { rejected, type Failure } from '../../base/failure.js';
+import { rejected, type Failure } from '../../base/errors/failure.js';
 import type { Permit } from '../../security/auth/permit.js';
 import type { RollbackDetector } from '../rollback/rollback-detector.js';
 import type { AccessVerdict, SessionAccess, SessionCredentials } from '../session/session-access.js';

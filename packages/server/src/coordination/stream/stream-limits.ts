@@ -1,5 +1,5 @@
 import { OperationReader } from '@zkl/wire';
-import { rejected, type Failure } from '../../base/failure.js';
+import { rejected, type Failure } from '../../base/errors/failure.js';
 
 /**
  * Buffer limits of one client stream. A single message, reply or event batch is always accepted,

@@ -1,6 +1,6 @@
 import { CLASS_PROGRESS, CLASS_WATCH, type OperationReader, type Reply, type Result } from '@zkl/wire';
-import { rejected } from '../../base/failure.js';
-import type { Client } from '../owners/owners.js';
+import { rejected } from '../../base/errors/failure.js';
+import type { Client } from '../client-limits/owners.js';
 import { refusedReply } from '../request/answer-query.js';
 import { openWatch } from '../watch/open-watch.js';
 import type { Watcher } from '../watch/watcher.js';
@@ -8,7 +8,7 @@ import type { OperationQueue } from './operation-queue.js';
 import type { SessionStreamDependencies } from './stream-dependencies.js';
 import type { StreamOperation } from './stream-operation.js';
 import type { StreamOutput } from './stream-output.js';
-import { StreamTurns } from './stream-turns.js';
+import { StreamTurns } from './stream-lock-waiters.js';
 import { watchStartOf } from './watch-operation.js';
 
 type Dependencies = Pick<SessionStreamDependencies, 'hub' | 'queues' | 'state' | 'slices' | 'view' | 'limits'>;

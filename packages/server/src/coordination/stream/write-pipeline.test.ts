@@ -4,7 +4,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import type { ForwardReply } from '../../peer/messages/forward-reply.js';
 import { until } from '../../testing/peer-cluster.js';
 import { ClusterView } from '../../replica/cluster-view.js';
-import type { ProposalReply } from '../../base/proposal.js';
+import type { ProposalReply } from '../../base/proposal-reply.js';
 import { WriteWindow } from '../request/write-window.js';
 import { StreamWrite } from './stream-write.js';
 import { WritePipeline } from './write-pipeline.js';

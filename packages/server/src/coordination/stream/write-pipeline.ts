@@ -2,8 +2,8 @@ import type { ServerId, Zxid } from '@zkl/consensus';
 import { decodeResult, zxidOfSetResult, type ErrorCode, type Result } from '@zkl/wire';
 import type { ForwardReply } from '../../peer/messages/forward-reply.js';
 import type { ClusterView } from '../../replica/cluster-view.js';
-import type { ProposalRefusal, ProposalReply } from '../../base/proposal.js';
-import { afterRefusal, leaderForWrites, Backoff, type AfterRefusal } from '../request/write-rule.js';
+import type { ProposalRefusal, ProposalReply } from '../../base/proposal-reply.js';
+import { afterRefusal, leaderForWrites, Backoff, type AfterRefusal } from '../request/write-retry.js';
 import { WriteSender, type WriteWindow } from '../request/write-window.js';
 import type { StreamWrite } from './stream-write.js';
 

@@ -7,7 +7,7 @@ import type { Purpose } from '../messages/handshake-codec.js';
 import type { HandshakeInfo } from '../messages/handshake-info.js';
 import type { LocalIdentity, RemoteIdentity } from '../connection/handshake.js';
 import type { LeaderReply, MemberRequest } from '../messages/member-request.js';
-import type { PeerDirectory } from '../peer-directory.js';
+import type { PeerDirectory } from '../known-peers.js';
 import { PeerError } from '../peer-error.js';
 import type { ResolvedPeerLimits } from '../peer-limits.js';
 import type { PeerSession } from '../session/peer-session.js';

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import type { Logger } from '../../base/logger.js';
+import type { Logger } from '../../base/logging/logger.js';
 import { HANDSHAKE_FRAME_BYTES_MAX } from '../frames/frame.js';
 import { FrameSocket } from './frame-socket.js';
 import { acceptHandshake, afterMagic, type LocalIdentity, type IncomingPeer } from './handshake.js';

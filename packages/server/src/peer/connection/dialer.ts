@@ -1,5 +1,5 @@
 import type { ServerId } from '@zkl/consensus';
-import type { Logger } from '../../base/logger.js';
+import type { Logger } from '../../base/logging/logger.js';
 import { formatAddress } from '../../options/members.js';
 import { dialPeer, type Dialled, type PeerAddress } from './dial.js';
 import type { LocalIdentity } from './handshake.js';

@@ -1,5 +1,5 @@
-import type { WatchedFiles } from '../../base/watched-files.js';
-import type { Logger } from '../../base/logger.js';
+import type { WatchedFiles } from '../../base/files/watched-files.js';
+import type { Logger } from '../../base/logging/logger.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 import type { ServerTls } from '../../security/tls/server-tls.js';
 import type { PeerTls } from './dial-tls.js';

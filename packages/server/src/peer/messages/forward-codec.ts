@@ -1,4 +1,4 @@
-import type { ProposalRefusal } from '../../base/proposal.js';
+import type { ProposalRefusal } from '../../base/proposal-reply.js';
 import type { ForwardReply } from './forward-reply.js';
 import { FRAME } from '../frames/frame.js';
 import type { FrameCursor } from '../frames/frame-cursor.js';

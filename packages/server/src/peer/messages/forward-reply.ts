@@ -1,4 +1,4 @@
-import type { ProposalRefusal } from '../../base/proposal.js';
+import type { ProposalRefusal } from '../../base/proposal-reply.js';
 
 /** The outcome of a write that a follower forwarded to the leader. */
 export type ForwardReply =

@@ -1,7 +1,7 @@
 import { MEMBERS_MAX, type ServerId } from '@zkl/consensus';
 import type { FrameSocket } from '../connection/frame-socket.js';
 import type { IncomingPeer } from '../connection/handshake.js';
-import type { PeerDirectory } from '../peer-directory.js';
+import type { PeerDirectory } from '../known-peers.js';
 import { PeerError } from '../peer-error.js';
 import { PeerSession, type SessionContext } from './peer-session.js';
 

@@ -1,5 +1,5 @@
 import type { PeerEvents, ServerId } from '@zkl/consensus';
-import type { Logger } from '../../base/logger.js';
+import type { Logger } from '../../base/logging/logger.js';
 import type { FrameSocket } from '../connection/frame-socket.js';
 import type { Purpose } from '../messages/handshake-codec.js';
 import { PeerError } from '../peer-error.js';

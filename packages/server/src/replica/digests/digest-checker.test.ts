@@ -2,7 +2,7 @@ import type { Block, NodeStatus, ServerId, Zxid } from '@zkl/consensus';
 import { describe, expect, it } from 'vitest';
 import { Membership } from '../membership.js';
 import type { ResyncOptions } from '../resync.js';
-import { silentLogger } from '../../base/logger.js';
+import { silentLogger } from '../../base/logging/logger.js';
 import type { DigestMessage } from '../../peer/messages/digest-codec.js';
 import { DigestRing } from './digest-ring.js';
 import { DigestChecker, type StateMemory } from './digest-checker.js';

@@ -1,7 +1,7 @@
 import { compareZxid, formatZxid, type NodeStatus, type ServerId, type Zxid } from '@zkl/consensus';
 import type { Membership } from '../membership.js';
 import type { ResyncOptions } from '../resync.js';
-import type { Logger } from '../../base/logger.js';
+import type { Logger } from '../../base/logging/logger.js';
 import type { StatePoint, StateVerdict, DigestMessage } from '../../peer/messages/digest-codec.js';
 import type { DigestRing } from './digest-ring.js';
 import { DigestComparator, type ResyncOrder, type ComparisonResult } from './digest-comparator.js';

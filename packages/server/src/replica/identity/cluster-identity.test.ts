@@ -4,14 +4,14 @@ import { MemoryLogStore } from '@zkl/consensus/memory';
 import { ZnodeStateMachine } from '@zkl/state-machine';
 import { decodeCommand, encodeCommand } from '@zkl/wire';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { silentLogger } from '../../base/logger.js';
+import { silentLogger } from '../../base/logging/logger.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 import type { StatePoint } from '../../peer/messages/digest-codec.js';
 import { EMPTY_HANDSHAKE_HOOKS } from '../../peer/connection/empty-handshake-hooks.js';
 import { Membership } from '../membership.js';
 import { logList, memberListOf } from '../../testing/test-member-lists.js';
 import { ClusterIdentity } from './cluster-identity.js';
-import { levelInUuid } from './ids.js';
+import { levelInUuid } from '../generate-ids.js';
 import type { HandshakeInfo } from '../../peer/messages/handshake-info.js';
 
 const members = new Map([1, 2, 3].map((id) => [id, { host: '127.0.0.1', port: 7_000 + id }]));

@@ -1,6 +1,6 @@
 import { ZnodeStateMachine } from '@zkl/state-machine';
 import { expect, it } from 'vitest';
-import { silentLogger } from '../../base/logger.js';
+import { silentLogger } from '../../base/logging/logger.js';
 import type { ControlMessage } from '../../peer/messages/control-codec.js';
 import { PeerHandlers } from '../../peer/session/peer-handlers.js';
 import { Membership } from '../membership.js';

@@ -1,7 +1,7 @@
 import type { ConsensusNode, LogStore, NodeStatus } from '@zkl/consensus';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
-import type { ServerError } from '../../base/server-error.js';
-import type { Logger } from '../../base/logger.js';
+import type { ServerError } from '../../base/errors/server-error.js';
+import type { Logger } from '../../base/logging/logger.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 import type { StatePoint } from '../../peer/messages/digest-codec.js';
 import type { TcpPeerTransport } from '../../peer/tcp-peer-transport.js';

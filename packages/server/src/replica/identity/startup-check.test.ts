@@ -1,6 +1,6 @@
 import { ZXID_ZERO, type RecoveredLog } from '@zkl/consensus';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { silentLogger } from '../../base/logger.js';
+import { silentLogger } from '../../base/logging/logger.js';
 import { resolveOptions } from '../../options/resolve-options.js';
 import { EMPTY_HANDSHAKE_HOOKS } from '../../peer/connection/empty-handshake-hooks.js';
 import { Membership } from '../membership.js';

@@ -1,7 +1,7 @@
 import type { RecoveredLog } from '@zkl/consensus';
 import { describeUuid } from './find-mismatch.js';
 import type { ClusterIdentityOptions } from './identity-options.js';
-import { hexOf } from './ids.js';
+import { hexOf } from '../generate-ids.js';
 import { uuidInLog, uuidInSnapshot } from './recovered-log.js';
 
 /**

@@ -2,7 +2,7 @@ import type { NodeStatus, ServerId } from '@zkl/consensus';
 import { encodeCommand, HISTORY_ID_BYTES } from '@zkl/wire';
 import type { ControlMessage } from '../../peer/messages/control-codec.js';
 import type { Membership } from '../membership.js';
-import { randomId } from './ids.js';
+import { randomId } from '../generate-ids.js';
 
 /** How often the leader checks whether it can assign the cluster UUID. */
 const CHECK_EVERY_MS = 250;

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { silentLogger } from '../../base/logger.js';
+import { silentLogger } from '../../base/logging/logger.js';
 import { resolveOptions } from '../../options/resolve-options.js';
 import { initialListOf, Membership } from '../membership.js';
 import type { ReplicaCore } from '../replica-core.js';

@@ -1,4 +1,4 @@
-import { ServerError } from '../../base/server-error.js';
+import { ServerError } from '../../base/errors/server-error.js';
 import type { ClusterView } from '../cluster-view.js';
 import type { ClusterIdentity } from '../identity/cluster-identity.js';
 import type { ReplicaCore } from '../replica-core.js';
@@ -8,7 +8,7 @@ import { MemberReports } from './member-reports.js';
 import { MemberRequests } from './member-requests.js';
 import { MembersController, type MembersControllerDependencies } from './members-controller.js';
 import { OwnMembership, type AnnouncementMemory } from './own-membership.js';
-import { OwnVote } from './own-vote.js';
+import { OwnVote } from './voter-readiness.js';
 
 /** The components that change the member list, and that react to it. */
 export interface MemberComponents {

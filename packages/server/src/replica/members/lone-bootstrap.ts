@@ -8,7 +8,7 @@
  */
 
 import type { ServerId } from '@zkl/consensus';
-import { ServerError } from '../../base/server-error.js';
+import { ServerError } from '../../base/errors/server-error.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 
 type Options = Pick<ServerOptions, 'serverId' | 'members' | 'initialClusterState'>;

@@ -2,7 +2,7 @@ import { create } from '@bufbuild/protobuf';
 import type { ServerId } from '@zkl/consensus';
 import { peerV1 } from '@zkl/protocol';
 import type { ReplicaCore } from '../replica-core.js';
-import { countingIds } from './counting-ids.js';
+import { countingIds } from './synced-members.js';
 
 /** What only a member itself knows about its fitness to vote. */
 export interface FitnessReport {

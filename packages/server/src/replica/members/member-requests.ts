@@ -1,5 +1,5 @@
 import type { ServerId } from '@zkl/consensus';
-import { outcomeUnknown, rejected, type Failure } from '../../base/failure.js';
+import { outcomeUnknown, rejected, type Failure } from '../../base/errors/failure.js';
 import { formatAddress, type MemberAddress } from '../../options/members.js';
 import type { RemoteIdentity } from '../../peer/connection/handshake.js';
 import {

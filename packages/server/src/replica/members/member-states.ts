@@ -1,6 +1,6 @@
 import type { ServerId } from '@zkl/consensus';
 import type { ReplicaCore } from '../replica-core.js';
-import { countingIds } from './counting-ids.js';
+import { countingIds } from './synced-members.js';
 import type { MemberReports } from './member-reports.js';
 import type { MemberState } from './plan-voters.js';
 

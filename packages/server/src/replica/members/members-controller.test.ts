@@ -1,6 +1,6 @@
 import type { MemberChange, ServerId } from '@zkl/consensus';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { silentLogger } from '../../base/logger.js';
+import { silentLogger } from '../../base/logging/logger.js';
 import { resolveOptions } from '../../options/resolve-options.js';
 import type { RemoteIdentity } from '../../peer/connection/handshake.js';
 import { Membership } from '../membership.js';

@@ -10,7 +10,7 @@ import {
 import type { ErrorCode } from '@zkl/wire';
 import { isWildcard } from '../../options/member-options.js';
 import { isLoopback, parseAddress } from '../../options/members.js';
-import { describeFormerOwner } from '../../peer/former-owner.js';
+import { describeFormerOwner } from '../../peer/reassigned-id.js';
 import type { LeaderReply } from '../../peer/messages/member-request.js';
 
 /** What a leader does with a request: it replies at once, or replies `id` after a change. */

@@ -6,21 +6,21 @@
  * time, and a change also applies to open connections. Encryption is in `../tls`.
  */
 
-import type { WatchedFiles } from '../../base/watched-files.js';
+import type { WatchedFiles } from '../../base/files/watched-files.js';
 import { AuditLog } from '../audit-log.js';
-import type { Logger } from '../../base/logger.js';
+import type { Logger } from '../../base/logging/logger.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 import { securityOf } from '../tls/socket-security.js';
 import { ANYONE } from './caller.js';
-import type { Origin, Trust } from './identify.js';
+import type { Origin, Trust } from './identify-caller.js';
 import { parseKeySet, type KeySet } from './key-set.js';
 import { parsePolicy, parsePolicyAsync } from './parse-policy.js';
 import { Permit, type PermitIssuer } from './permit.js';
 import { Policy } from './policy.js';
 import { logWarnings, statusOf, type PolicyStatus } from './policy-status.js';
 import { Refusals } from './refusals.js';
-import { SignedTokens } from './signed-tokens.js';
-import { bearerOf, looksSigned, readToken, type PresentedToken } from './tokens.js';
+import { SignedTokens } from './jwt-verifier.js';
+import { bearerOf, looksSigned, readToken, type PresentedToken } from './bearer-tokens.js';
 
 /** A socket, or the proxy that node:http2 exposes instead of one. */
 type ClientSocket = { readonly remoteAddress?: string | undefined } | undefined;

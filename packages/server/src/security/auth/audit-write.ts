@@ -10,7 +10,7 @@ import {
   type Result,
 } from '@zkl/wire';
 import type { AuditEntry } from '../audit-log.js';
-import { KIND_NEEDS, UNKNOWN } from './needs.js';
+import { KIND_NEEDS, UNKNOWN } from './required-rights.js';
 
 const CHANGING: ReadonlySet<string> = new Set(['create', 'set', 'delete', 'deleteRecursive']);
 const reader = new CommandReader();

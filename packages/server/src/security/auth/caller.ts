@@ -1,6 +1,6 @@
 import { PATH_BYTES_MAX } from '@zkl/wire';
 import { GrantTree } from './grant-tree.js';
-import type { Need } from './needs.js';
+import type { Need } from './required-rights.js';
 import { rightsOf, WRITE, type ClusterRight, type PathRight } from './rights.js';
 
 /** The name of the caller without credentials. Grants to `anyone` apply to all callers. */

@@ -4,12 +4,12 @@
 // node --import tsx -C @zkl/source packages/server/src/security/auth/grants.bench.ts
 import { CommandReader, encodeCommand, LEVEL_OF_CALLERS, QUERY_GET } from '@zkl/wire';
 import { AuditLog } from '../audit-log.js';
-import { silentLogger } from '../../base/logger.js';
-import { QUERY_NEEDS } from './needs.js';
+import { silentLogger } from '../../base/logging/logger.js';
+import { QUERY_NEEDS } from './required-rights.js';
 import { parsePolicy } from './parse-policy.js';
 import { Permit } from './permit.js';
 import { Refusals } from './refusals.js';
-import { readToken } from './tokens.js';
+import { readToken } from './bearer-tokens.js';
 import { CallerStamper } from './caller-stamper.js';
 
 const GRANTS = 1_000;

@@ -1,7 +1,7 @@
 import { createHash, createPublicKey, type JsonWebKey } from 'node:crypto';
 import { z } from 'zod';
-import { readTextFileSync } from '../../base/read-text-file.js';
-import { ServerError } from '../../base/server-error.js';
+import { readTextFileSync } from '../../base/files/read-text-file.js';
+import { ServerError } from '../../base/errors/server-error.js';
 
 /** A public key that verifies JWT signatures. */
 export interface SigningKey {

@@ -8,7 +8,7 @@ import {
   PATH_BYTES_MAX,
 } from '@zkl/wire';
 import type { Caller } from './caller.js';
-import { KIND_NEEDS, NEEDS, UNKNOWN, type Requirement } from './needs.js';
+import { KIND_NEEDS, NEEDS, UNKNOWN, type Requirement } from './required-rights.js';
 import { ADMIN, READ, WRITE, describeRights } from './rights.js';
 
 /** A right that a call requires and the caller does not have. */
@@ -32,8 +32,8 @@ const comparison = new CompareReader();
 const decoder = new TextDecoder();
 
 /**
- * Checks a requirement from `needs.ts` at a path. Returns the missing right, or undefined if
- * the caller is authorized.
+ * Checks a requirement from `required-rights.ts` at a path. Returns the missing right, or undefined
+ * if the caller is authorized.
  */
 export function missingRight(caller: Caller, line: Requirement, askedPath = '/'): MissingRight | undefined {
   const { method, need, rights, path = askedPath } = line;

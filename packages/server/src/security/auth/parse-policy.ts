@@ -3,7 +3,7 @@ import { setImmediate } from 'node:timers/promises';
 import { noBreakSpaceHint } from '@zkl/console/internal';
 import { yamlSteps } from '@zkl/console/syntax';
 import { findPathProblem } from '@zkl/wire';
-import { ServerError } from '../../base/server-error.js';
+import { ServerError } from '../../base/errors/server-error.js';
 import { ANYONE, type Grant, type PathGrant } from './caller.js';
 import { CREDENTIAL_KINDS, Policy, type CredentialKind } from './policy.js';
 import { CLUSTER_RIGHT_NAMES, PATH_RIGHT_NAMES } from './rights.js';

@@ -1,15 +1,15 @@
 import { asCaller, CommandReader, encodeCommand, LEVEL_OF_CALLERS } from '@zkl/wire';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { silentLogger, type LogFields, type Logger } from '../../base/logger.js';
+import { silentLogger, type LogFields, type Logger } from '../../base/logging/logger.js';
 import { AuditLog } from '../audit-log.js';
 import { CallerStamper } from './caller-stamper.js';
-import type { Trust } from './identify.js';
-import { NEEDS } from './needs.js';
+import type { Trust } from './identify-caller.js';
+import { NEEDS } from './required-rights.js';
 import { Permit } from './permit.js';
 import { Policy } from './policy.js';
 import { Refusals } from './refusals.js';
-import { CLOCK_TOLERANCE_MS, SignedTokens } from './signed-tokens.js';
-import { readToken, type PresentedToken } from './tokens.js';
+import { CLOCK_TOLERANCE_MS, SignedTokens } from './jwt-verifier.js';
+import { readToken, type PresentedToken } from './bearer-tokens.js';
 
 beforeEach(() => void vi.useFakeTimers({ now: 1_000_000 }));
 afterEach(() => void vi.useRealTimers());

@@ -1,10 +1,10 @@
 import { formatZxid, type Zxid } from '@zkl/consensus';
 import { KIND_SET_QUOTA, TIMER_MS_MAX, type CommandReader, type ErrorCode, type Result } from '@zkl/wire';
 import type { AuditEntry, AuditLog } from '../audit-log.js';
-import { rejected, shownPath, type Failure } from '../../base/failure.js';
+import { rejected, shownPath, type Failure } from '../../base/errors/failure.js';
 import { auditEntriesOf } from './audit-write.js';
 import { ANYONE } from './caller.js';
-import { identify, type Identity, type Origin, type Trust } from './identify.js';
+import { identify, type Identity, type Origin, type Trust } from './identify-caller.js';
 import {
   deletesWithoutAdmin,
   missingRight,
@@ -12,11 +12,11 @@ import {
   unwritableDepth,
   type MissingRight,
 } from './missing-rights.js';
-import { KIND_NEEDS, METHOD_NEEDS, UNKNOWN, type Requirement } from './needs.js';
+import { KIND_NEEDS, METHOD_NEEDS, UNKNOWN, type Requirement } from './required-rights.js';
 import type { Refusals } from './refusals.js';
-import { hasMark, withMark, withoutMark } from './session-mark.js';
-import { CLOCK_TOLERANCE_MS } from './signed-tokens.js';
-import { readToken, type PresentedToken } from './tokens.js';
+import { hasMark, withMark, withoutMark } from './session-caller-mark.js';
+import { CLOCK_TOLERANCE_MS } from './jwt-verifier.js';
+import { readToken, type PresentedToken } from './bearer-tokens.js';
 
 /** The state that all permits of a server share. */
 export interface PermitIssuer {
@@ -124,7 +124,9 @@ export class Permit {
     return this.isEnforced ? this.checkMethod(path) : undefined;
   }
 
-  /** Checks a requirement from `needs.ts` at `path`. An undefined requirement is denied. */
+  /**
+   * Checks a requirement from `required-rights.ts` at `path`. An undefined requirement is denied.
+   */
   check(line: Requirement | undefined, path?: string): Failure | undefined {
     // The policy may have changed while the request was queued. A permit with listeners is already
     // refreshed on every change.
@@ -172,7 +174,10 @@ export class Permit {
     return this.#refuse('NO_AUTH', method, NAMED_SESSION);
   }
 
-  /** Returns the timeout to store for a session that this client opens: see `session-mark.ts`. */
+  /**
+   * Returns the timeout to store for a session that this client opens: see
+   * `session-caller-mark.ts`.
+   */
   storedTimeoutMs(grantedMs: number): number {
     return this.#issuer.hasPolicy ? withMark(grantedMs, this.#identity.caller.name !== ANYONE) : grantedMs;
   }

@@ -1,4 +1,4 @@
-import type { Logger } from '../../base/logger.js';
+import type { Logger } from '../../base/logging/logger.js';
 import { isLoopback } from '../../options/members.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 import { ANYONE } from './caller.js';

@@ -1,5 +1,5 @@
 import type { AuditEntry, AuditLog } from '../audit-log.js';
-import type { Logger } from '../../base/logger.js';
+import type { Logger } from '../../base/logging/logger.js';
 import { RefusedCredentials } from './refused-credentials.js';
 
 /** The number of rejected calls for one caller and error code. */

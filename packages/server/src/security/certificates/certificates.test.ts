@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { checkName } from './check-name.js';
-import { certificatesIn, factsOf } from './certificate-facts.js';
+import { certificatesIn, factsOf } from './certificate-info.js';
 import { describeCertificates, ensureCertificate, writeAuthority, writeCertificate } from './index.js';
 import { signCertificate } from './sign-certificate.js';
 

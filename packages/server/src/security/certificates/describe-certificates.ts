@@ -1,7 +1,7 @@
 import { pemText } from '@zkl/wire';
-import { readTextFile } from '../../base/read-text-file.js';
+import { readTextFile } from '../../base/files/read-text-file.js';
 import { CertificateError } from './certificate-error.js';
-import { certificatesIn, factsOf, hasUse } from './certificate-facts.js';
+import { certificatesIn, factsOf, hasUse } from './certificate-info.js';
 
 /** A summary of a certificate for display. */
 export interface CertificateDescription {

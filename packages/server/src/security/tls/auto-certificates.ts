@@ -3,8 +3,8 @@ import { hostname, networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import type { LogStore } from '@zkl/consensus';
 import { authorityFilesIn, ensureAuthority, ensureCertificate } from '../certificates/certificate-files.js';
-import { ServerError } from '../../base/server-error.js';
-import { toServerError } from '../../base/to-server-error.js';
+import { ServerError } from '../../base/errors/server-error.js';
+import { toServerError } from '../../base/errors/to-server-error.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 
 /**

@@ -1,5 +1,5 @@
-import { ServerError } from '../../base/server-error.js';
-import type { WatchedFiles } from '../../base/watched-files.js';
+import { ServerError } from '../../base/errors/server-error.js';
+import type { WatchedFiles } from '../../base/files/watched-files.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 import { NO_CA_FOR_PEERS } from '../../options/tls-options.js';
 import { findTlsProblems } from './own-certificate.js';

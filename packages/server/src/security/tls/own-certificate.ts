@@ -1,5 +1,5 @@
 import { isRoot, isValidNow } from '../certificates/certificate-chain.js';
-import { hasUse } from '../certificates/certificate-facts.js';
+import { hasUse } from '../certificates/certificate-info.js';
 import { checkName } from '../certificates/check-name.js';
 import { isWildcard } from '../../options/member-options.js';
 import type { ServerOptions } from '../../options/resolve-options.js';

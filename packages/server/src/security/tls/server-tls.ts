@@ -6,9 +6,9 @@
  */
 
 import type { Socket } from 'node:net';
-import type { Watched, WatchedFiles } from '../../base/watched-files.js';
-import type { Logger } from '../../base/logger.js';
-import { ServerError } from '../../base/server-error.js';
+import type { Watched, WatchedFiles } from '../../base/files/watched-files.js';
+import type { Logger } from '../../base/logging/logger.js';
+import { ServerError } from '../../base/errors/server-error.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 import { firstExpiryMs } from '../certificates/certificate-chain.js';
 import { CertifiedClients } from './certified-clients.js';

@@ -1,5 +1,5 @@
 import type { TLSSocket } from 'node:tls';
-import type { CertificateFacts } from '../certificates/certificate-facts.js';
+import type { CertificateFacts } from '../certificates/certificate-info.js';
 
 /** The result of a connection's TLS handshake. It is fixed for the lifetime of the connection. */
 export interface SocketSecurity {

@@ -1,7 +1,7 @@
 import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { createServer, type Server, type TlsOptions, type TLSSocket } from 'node:tls';
-import { factsOf, hasUse } from '../certificates/certificate-facts.js';
+import { factsOf, hasUse } from '../certificates/certificate-info.js';
 import { whenFirstRecord } from './first-record.js';
 import { HandshakeQueue } from './handshake-queue.js';
 import { markSecure } from './socket-security.js';

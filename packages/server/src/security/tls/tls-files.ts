@@ -2,8 +2,8 @@ import { createPrivateKey, type X509Certificate } from 'node:crypto';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import { checkKeyPair, pemBlocks, pemText, readPrivateKey } from '@zkl/wire';
 import { chainOf, firstExpiryMs, isValidNow, type Chain } from '../certificates/certificate-chain.js';
-import { certificatesIn } from '../certificates/certificate-facts.js';
-import type { FileGroup } from '../../base/watched-files.js';
+import { certificatesIn } from '../certificates/certificate-info.js';
+import type { FileGroup } from '../../base/files/watched-files.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 
 /** The server's certificate, key and trusted CAs, as loaded from their files. */

@@ -1,4 +1,4 @@
-import type { HistoryFault } from '../fault.js';
+import type { HistoryFault } from '../violations.js';
 import { formatZxidNumber, type DigestRecord, type HistoryRecord } from '../record.js';
 
 /** The digest of the state at a zxid is the same on all servers. */

@@ -1,5 +1,5 @@
-import { describeRecord } from '../describe.js';
-import type { HistoryFault } from '../fault.js';
+import { describeRecord } from '../describe-record.js';
+import type { HistoryFault } from '../violations.js';
 import { isAnswered, isWrite, type HistoryRecord, type HoldRecord, type WriteCall } from '../record.js';
 
 /**

@@ -1,5 +1,5 @@
-import { describeRecord } from '../describe.js';
-import type { HistoryFault } from '../fault.js';
+import { describeRecord } from '../describe-record.js';
+import type { HistoryFault } from '../violations.js';
 import { KnownZxids } from '../known-zxids.js';
 import { isAnswered, isCall, isLinearizable, isWrite, type Call, type HistoryRecord } from '../record.js';
 

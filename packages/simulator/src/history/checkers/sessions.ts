@@ -1,7 +1,7 @@
-import { describeRecord } from '../describe.js';
-import type { HistoryFault } from '../fault.js';
+import { describeRecord } from '../describe-record.js';
+import type { HistoryFault } from '../violations.js';
 import { isAnswered, isCall, isRead, type HistoryRecord, type SessionRecord } from '../record.js';
-import { witnessOf, type Item } from '../replay.js';
+import { witnessOf, type Item } from '../replay-on-model.js';
 
 /** A session whose end some response revealed, although the zxid of that end is unknown. */
 export interface SeenEnd {

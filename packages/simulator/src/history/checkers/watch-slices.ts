@@ -1,7 +1,7 @@
-import { describeRecord } from '../describe.js';
-import type { HistoryFault } from '../fault.js';
+import { describeRecord } from '../describe-record.js';
+import type { HistoryFault } from '../violations.js';
 import { formatZxidNumber, type HistoryRecord, type WatchedChange, type WatchRecord } from '../record.js';
-import { isDelivered } from '../scope.js';
+import { isDelivered } from '../watch-scope.js';
 import type { ModelChange } from '../tree-model.js';
 
 /** The changes that the replay of the writes found, against which watches are checked. */

@@ -1,5 +1,5 @@
 import type { Random } from '@zkl/testing/virtual-time';
-import type { HistoryProperty } from '../../history/fault.js';
+import type { HistoryProperty } from '../../history/violations.js';
 import {
   isAnswered,
   isCall,

@@ -1,6 +1,6 @@
 import { Random } from '@zkl/testing/virtual-time';
 import type { Compare, HistoryRecord, ReadItem, Step, WriteCall } from '../../history/record.js';
-import { isInScope } from '../../history/scope.js';
+import { isInScope } from '../../history/watch-scope.js';
 import { ModelCluster } from './model-cluster.js';
 import { answerOf, zxidNumber, toCompare, toOperation } from './to-record.js';
 

@@ -1,5 +1,5 @@
 import { isZklError } from '@zkl/client-sdk';
-import type { CallRecord, Effect, Seen } from '../records.js';
+import type { CallRecord, Effect, Seen } from '../checker-records.js';
 import type { WorldClient } from '../client.js';
 
 /** The result of a successful client call. */

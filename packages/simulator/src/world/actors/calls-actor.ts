@@ -1,6 +1,6 @@
 import { isZklError, type Calls, type Client, type ReadCallOptions, type Stat } from '@zkl/client-sdk';
 import { textOf } from '../../shared/committed-log.js';
-import type { CallRecord, Effect, Seen } from '../records.js';
+import type { CallRecord, Effect, Seen } from '../checker-records.js';
 import type { WorldClient } from '../client.js';
 import { makeCall, type Plan, type CallResult } from './call.js';
 

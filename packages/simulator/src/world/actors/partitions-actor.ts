@@ -3,7 +3,7 @@ import { withPartitions, type OwnedPartition } from '@zkl/client-sdk/recipes/par
 import { joinSignals, onAbort } from '@zkl/client-sdk/signals';
 import type { WorldClient } from '../client.js';
 import { PARTITIONS_PATH, type PartitionSettings } from '../partition-settings.js';
-import type { WorkerRecord } from '../records.js';
+import type { WorkerRecord } from '../checker-records.js';
 
 const FAILURE = new Error('the handler fails on purpose');
 

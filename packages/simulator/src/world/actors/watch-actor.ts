@@ -7,7 +7,7 @@ import {
   type WatchStep,
 } from '@zkl/client-sdk';
 import type { WorldClient } from '../client.js';
-import type { WatchRecord } from '../records.js';
+import type { WatchRecord } from '../checker-records.js';
 
 /** A watch buffer of this size never fills, because no run writes that much. */
 const WATCH_BYTES_ENOUGH = 1 << 20;

@@ -1,5 +1,5 @@
 import { showZxid, type WorldChecker, type WorldView } from '../checker.js';
-import type { CallRecord } from '../records.js';
+import type { CallRecord } from '../checker-records.js';
 
 /**
  * The calls on one stream take effect in the order in which they were made: a call sees all earlier

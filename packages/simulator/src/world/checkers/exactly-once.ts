@@ -2,7 +2,7 @@ import { SEMAPHORE_ENTRY_DATA } from '@zkl/wire/internal';
 import type { Change } from '../../shared/committed-log.js';
 import { showZxid, type WorldChecker, type WorldView } from '../checker.js';
 import { PARTITIONS_PATH } from '../partition-settings.js';
-import type { CallRecord } from '../records.js';
+import type { CallRecord } from '../checker-records.js';
 
 /**
  * A successful write is in the committed log exactly once, at the zxid of its response. A write

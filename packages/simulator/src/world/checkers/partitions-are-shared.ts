@@ -1,5 +1,5 @@
 import type { WorldChecker } from '../checker.js';
-import type { WorkerRecord } from '../records.js';
+import type { WorkerRecord } from '../checker-records.js';
 
 /**
  * After the faults have ended, every partition that a running worker lists gets one owner, and the

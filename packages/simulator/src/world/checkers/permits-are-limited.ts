@@ -1,5 +1,5 @@
 import type { WorldChecker, WorldView } from '../checker.js';
-import type { HoldRecord } from '../records.js';
+import type { HoldRecord } from '../checker-records.js';
 
 /** A semaphore has no more holders that consider their permit held than it has permits. */
 export function permitsAreLimited(world: WorldView): WorldChecker {

@@ -1,5 +1,5 @@
 import { showZxid, type WorldChecker, type WorldView } from '../checker.js';
-import type { CallRecord } from '../records.js';
+import type { CallRecord } from '../checker-records.js';
 
 /**
  * Linearizability across all keys: the zxid of a write or a linearizable read is not lower than

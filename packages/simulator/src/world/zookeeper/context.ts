@@ -1,6 +1,6 @@
 import type { Random } from '@zkl/testing/virtual-time';
 import type { WorldClientContext } from '../client.js';
-import type { RecordedClient } from '../records.js';
+import type { RecordedClient } from '../checker-records.js';
 import type { NetworkNode } from '../server-network.js';
 import type { ZooKeeperChecker } from './records.js';
 import type { ZooKeeperSettings } from './settings.js';

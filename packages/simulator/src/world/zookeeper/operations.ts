@@ -2,7 +2,7 @@
 import { OPEN_ACL, PERMISSION_ALL, PERMISSION_READ, type Acl, type Stat, type Zxid } from '@zkl/wire';
 import { CREATE_FLAGS, ERROR, requests, type RawRequest } from '@zkl/zookeeper/testing';
 import { textOf } from '../../shared/committed-log.js';
-import type { Seen } from '../records.js';
+import type { Seen } from '../checker-records.js';
 import type { Operation } from './records.js';
 import type { ClientProcess } from './context.js';
 import type { Watch, WatchKind } from './watch-set.js';

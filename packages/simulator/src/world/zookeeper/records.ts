@@ -1,5 +1,5 @@
 import type { RawRequest, RawResponse, WatchEvent } from '@zkl/zookeeper/testing';
-import type { Effect, SessionRecord, Seen } from '../records.js';
+import type { Effect, SessionRecord, Seen } from '../checker-records.js';
 import type { WatchKind } from './watch-set.js';
 
 /** A ZooKeeper request, and what the checkers must know about it. */

@@ -11,7 +11,7 @@ import {
 } from '@zkl/zookeeper/testing';
 import { keyOf } from '../../shared/zxid-key.js';
 import { showZxid } from '../checker.js';
-import type { CallRecord } from '../records.js';
+import type { CallRecord } from '../checker-records.js';
 import { ZooKeeperConnection } from './connection.js';
 import { auth, CLOSE, isDenied, PING, setWatches } from './operations.js';
 import {

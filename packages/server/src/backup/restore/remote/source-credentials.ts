@@ -1,8 +1,8 @@
 import { createHmac } from 'node:crypto';
 import type { SecureContext } from 'node:tls';
-import { silentLogger } from '../../../base/logger.js';
-import { ServerError } from '../../../base/server-error.js';
-import { WatchedFiles } from '../../../base/watched-files.js';
+import { silentLogger } from '../../../base/logging/logger.js';
+import { ServerError } from '../../../base/errors/server-error.js';
+import { WatchedFiles } from '../../../base/files/watched-files.js';
 import type { ServerOptions } from '../../../options/resolve-options.js';
 import { watchSecrets } from '../../../peer/connection/peer-security.js';
 import { ServerTls } from '../../../security/tls/server-tls.js';

@@ -10,7 +10,7 @@ import { randomInt } from 'node:crypto';
 import { ZnodeStateMachine } from '@zkl/state-machine';
 import type { ClusterLimits, LevelPlan } from '@zkl/wire';
 import type { MemberAddress } from '../../../options/members.js';
-import { hexOf } from '../../../replica/identity/ids.js';
+import { hexOf } from '../../../replica/generate-ids.js';
 import type { Source } from '../source.js';
 
 interface Head {

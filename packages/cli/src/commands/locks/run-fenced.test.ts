@@ -1,0 +1,35 @@
+// @module-tag signals
+import { existsSync } from 'node:fs';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { PassThrough } from 'node:stream';
+import { ZklError } from '@zkl/client-sdk';
+import { expect, it, onTestFinished } from 'vitest';
+import type { Context } from '../../framework/context.js';
+import { Output } from '../../output/output.js';
+import { runFenced } from './run-fenced.js';
+
+const CANCELLED = new ZklError({ code: 'CANCELLED', message: 'cancelled', outcome: 'rejected' });
+const HOUR_MS = 3_600_000;
+
+it.each([
+  ['lets a cancelled program clean up', CANCELLED, 'sleep 0.05; exit 7', HOUR_MS, false, 7],
+  ['kills it after its time', CANCELLED, 'sleep 3600', 50, false, 137],
+  ['kills it when the lock is lost meanwhile', CANCELLED, 'sleep 3600', HOUR_MS, true, 137],
+  ['kills a program at once for any other reason', new Error('lost'), 'exit 7', HOUR_MS, false, 137],
+])('%s', async (_, reason, onTerm, ms, isLost, code) => {
+  const directory = await mkdtemp(join(tmpdir(), 'zkl-held-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  const [started, abort, out] = [join(directory, 'started'), new AbortController(), new PassThrough()];
+  const output = new Output({ json: false, colors: false, streams: { out, error: out } });
+  const ended = runFenced(
+    { output, signal: new AbortController().signal } as Context,
+    ['sh', '-c', `trap '${onTerm}' TERM; (: > "$0"; exec sleep 3600) & wait`, started],
+    { token: 1n, signal: abort.signal },
+    { abortText: 'aborted', grace: { ms, isLost: () => isLost } },
+  );
+  await expect.poll(() => existsSync(started)).toBe(true);
+  abort.abort(reason);
+  expect((await ended).code).toBe(code);
+});

@@ -1,0 +1,37 @@
+import type { Context } from '../framework/context.js';
+import { CommandError } from '../output/explain-error.js';
+import type { Entry } from '../transfer/entry.js';
+import { refused } from '../transfer/errors.js';
+import { type GivenMoment, requirePast, toBigint } from '../transfer/past-point-options.js';
+import { readSubtree, Source } from '../transfer/read-source.js';
+import { spooled } from '../transfer/sorted-spool.js';
+import { earlierZxid, partialNote, reaches } from './restore-point.js';
+import { RecentChanges } from './changes/recent-changes.js';
+
+/**
+ * The subtree for `export --at`, as far back as `undo` reaches. A watch from that zxid is tried
+ * first, because it needs less memory.
+ */
+export async function readEarlierSource(context: Context, root: string, until: GivenMoment): Promise<Source> {
+  await requirePast(context, root, until);
+  let gone: CommandError | undefined;
+  try {
+    if ('zxid' in until) return await Source.read(context, root, toBigint(until.zxid));
+  } catch (error) {
+    if (!(error instanceof CommandError) || error.code !== 'HISTORY_GONE') throw error;
+    gone = error;
+  }
+  using present = await readSubtree(context, root, { withAttributes: true });
+  const recent = await RecentChanges.read(context, present, (listing) => reaches(listing, until));
+  if (gone !== undefined && !reaches(recent.listing, until)) throw gone;
+  const zxid = earlierZxid(root, recent, until, present.zxid);
+  const partial = partialNote(recent.listing, zxid);
+  if (partial !== undefined) throw refused('HISTORY_GONE', `the earlier state of ${root} is incomplete`, partial);
+  const tree = await spooled<Entry, Entry>(
+    async (spool) => {
+      for (const entry of recent.rewind(present, zxid)) spool.add(entry);
+    },
+    (entries) => entries,
+  );
+  return Source.of({ ...tree, root, zxid, notes: [] }, zxid);
+}

@@ -1,0 +1,107 @@
+import { listChanges } from '@zkl/client-sdk/internal';
+import { hexZxid } from '../../base/format-zxid.js';
+import { commandLine } from '../../framework/hints/spell-command.js';
+import { canConfirm, confirm } from '../../framework/confirm.js';
+import { callOptions, type Context } from '../../framework/context.js';
+import { CommandError, EXIT_UNKNOWN } from '../../output/explain-error.js';
+import { runPlan } from '../../transfer/run-plan.js';
+import type { Snapshot } from '../../transfer/read-snapshot.js';
+import type { TransferOptions } from '../../transfer/transfer-options.js';
+import { lastChangesOf } from '../changes/show-last-changes.js';
+import type { LoggedChanges } from '../changes/logged-changes.js';
+import type { RecentChanges } from '../changes/recent-changes.js';
+import { requireRestored, requireSameWrites } from './conflict-checks.js';
+import { RescueFile } from './rescue-file.js';
+import { type Selection, undoLine } from '../selected-writes.js';
+import type { EarlierTree, Target } from './target-tree.js';
+import { undoSteps } from './undo-steps.js';
+
+/** An `undo` that has been decided. */
+export interface Undo {
+  readonly past: EarlierTree;
+  readonly present: Snapshot;
+  readonly recent: RecentChanges;
+  readonly log: LoggedChanges | undefined;
+  readonly target: Target;
+  readonly notes: readonly string[];
+  /** False if a selected write is not taken back, or may not be. */
+  readonly isComplete: boolean;
+  /** Returns the last lines before the question. */
+  readonly describe: () => readonly string[];
+  readonly options: TransferOptions;
+  /** The words of the options that a repeated command needs too. */
+  readonly kept: readonly string[];
+  readonly beganMs: number;
+}
+
+/** Shows the differences, asks on a terminal, and writes them. @returns The exit code. */
+export async function writeUndo(context: Context, undo: Undo): Promise<number> {
+  const { output } = context;
+  const { past, present, recent, target, options, kept, beganMs } = undo;
+  const { root, zxid: at } = past;
+  const { recipes } = recent.znodes;
+  const steps = undoSteps(target, present, recipes);
+  const selection = past.only ?? { at };
+  const again = undoLine(context, root, selection, ...kept);
+  const rescue = new RescueFile(context, root, steps, recipes);
+  let reversal: Selection | undefined;
+  try {
+    const code = await runPlan(context, {
+      result: {
+        command: 'undo',
+        path: root,
+        at: hexZxid(at),
+        undoAt: hexZxid(present.zxid),
+        notRestored: target.notRestored,
+        complete: undo.isComplete,
+        lastChanges: output.json ? lastChangesOf(recent) : [],
+      },
+      details: () => ({ undoBy: [...(reversal?.by ?? [])].map(hexZxid)[0] ?? null }),
+      destination: present,
+      options,
+      beganMs,
+      steps,
+      unchangedText: undo.notes.length > 0 ? 'unchanged, but see the notes' : undefined,
+      review: () => Promise.resolve(undo.notes),
+      confirm: canConfirm(context)
+        ? async () => {
+            for (const line of undo.describe()) output.note(line);
+            await confirm(context, 'Apply these changes?');
+            await requireSameWrites(context, past, present.zxid, steps(), undo.log);
+          }
+        : undefined,
+      beforeSplit: async () => {
+        if (!past.isBackup) await rescue.save();
+        return `If the command stops, run ${again}.${rescue.hint}`;
+      },
+      onCommitted: (writes) => (rescue.committed += writes),
+      verify: async (zxid) => {
+        // In a revert, others may write anywhere, and each transaction has guarded its own znodes.
+        if (past.only === undefined)
+          await requireRestored(context, past, recent, { since: present.zxid, written: zxid });
+        reversal = { at: present.zxid, ...(past.only && { to: zxid, by: await authorAt(context, root, zxid) }) };
+      },
+      get resumeHint(): string {
+        return `Run ${again} to finish.${rescue.hint}`;
+      },
+      changedHint: () =>
+        past.only === undefined
+          ? `Other clients write there. To leave their writes, run ${commandLine(context, ['undo', root])} and choose the lines of the mistake.${rescue.hint}`
+          : `Run ${again} again. It leaves all other writes.${rescue.hint}`,
+    });
+    await rescue.remove();
+    if (reversal !== undefined) output.note(`${undoLine(context, root, reversal)} undoes this`);
+    return code;
+  } catch (error) {
+    await (error instanceof CommandError && error.exitCode === EXIT_UNKNOWN ? rescue.trim() : rescue.remove());
+    throw error;
+  }
+}
+
+/** The author of this command's own write. A failure here must not hide the result. */
+async function authorAt(context: Context, root: string, zxid: bigint): Promise<Selection['by']> {
+  const client = await context.connection.client();
+  const listed = listChanges(client, root, zxid, () => true, { ...callOptions(context), from: zxid });
+  const own = (await listed.catch(() => undefined))?.changes.at(-1);
+  return own?.zxid === zxid && own.author !== 0n ? new Set([own.author]) : undefined;
+}

@@ -1,0 +1,24 @@
+import { isZklError, makeError } from '../../base/api/zkl-error.js';
+import { partsOf } from '../../transport/errors/error-parts.js';
+
+/**
+ * Rewords the refusal of a recipe's write for the application, which has made no transaction and
+ * cannot pass `parents`. Other errors are returned unchanged.
+ *
+ * @param call - The name of the application's call.
+ */
+export function errorOfCall(call: string, error: unknown): unknown {
+  if (!isZklError(error)) return error;
+  const { refusal, ...parts } = partsOf(error);
+  if (refusal !== undefined) return makeError({ ...parts, message: `${call} failed: ${refusal}` });
+  if (parts.variant !== 'parent') return error;
+  const message = `${call} failed: ${parts.message}`;
+  return makeError({ ...parts, message, hint: 'Create it first', variant: 'default' });
+}
+
+/** Like {@link errorOfCall}, as the argument of a promise's `catch`. */
+export function failAs(call: string): (error: unknown) => never {
+  return (error) => {
+    throw errorOfCall(call, error);
+  };
+}

@@ -1,0 +1,59 @@
+import { isZklError } from '../../../base/api/zkl-error.js';
+import { joinSignals } from '../../../base/signals/join-signals.js';
+import type { Client } from '../../../client/api/client.js';
+import type { Session } from '../../../client/api/session.js';
+import { trackRun } from './duplicate-runs.js';
+import { deferredCloseOf, drainOf, internalsOf } from '../internals-of.js';
+import { openPatiently } from '../retry.js';
+import { INTERNAL_CALL } from '../../../base/call-markers/internal-call.js';
+
+/** How long to wait for a session to close. After that, closing continues in the background. */
+const CLOSE_MS = 1_000;
+
+/** One session of a recipe that runs until it is stopped. */
+export interface RenewedSession {
+  readonly session: Session;
+  /** Aborted when the application stops the recipe or closes the client. */
+  readonly stop: AbortSignal;
+}
+
+/**
+ * Yields a new session for each iteration, however long the cluster is unavailable, and closes it
+ * after the loop's body. Finishes when the signal is aborted or the client is closed.
+ *
+ * @param path - The path of the recipe.
+ * @param timeoutMs - The session timeout. Default: that of the client.
+ */
+export async function* renewedSessions(
+  client: Pick<Client, 'session'>,
+  path: string,
+  timeoutMs: number | undefined,
+  signal: AbortSignal | undefined,
+): AsyncGenerator<RenewedSession, void, undefined> {
+  const shutdown = drainOf(client).workSignal();
+  using opening = joinSignals([signal, shutdown]);
+  const finishRun = trackRun(client, path);
+  try {
+    while (!opening.signal.aborted) {
+      const session = await openPatiently(client, { timeoutMs, signal: opening.signal });
+      // The drain behind a wrapper was not known before its first session.
+      using stop = joinSignals([opening.signal, drainOf(session).workSignal()]);
+      try {
+        if (!stop.signal.aborted) yield { session, stop: stop.signal };
+      } finally {
+        deferredCloseOf(session)?.allow();
+        // The close would overtake a release that still waits for the client's writes.
+        const releasing = internalsOf(session).caller?.handover.lastWait;
+        if (releasing !== undefined) await releasing;
+        await session.close({ ...INTERNAL_CALL, timeoutMs: CLOSE_MS });
+      }
+      if (stop.signal.aborted) break;
+    }
+  } catch (error) {
+    if (!opening.signal.aborted && !drainOf(client).isOverdue && !isZklError(error, 'CLIENT_CLOSED')) throw error;
+  } finally {
+    finishRun();
+  }
+  // The recipe finishes without an error, so a function around it cannot tell that it was stopped.
+  if (signal?.aborted !== true) drainOf(client).interruptCallers();
+}

@@ -1,0 +1,51 @@
+import { claimLayout } from '../claim/znode-layout.js';
+import { doubleBarrierLayout } from '../double-barrier/znode-layout.js';
+import { fencingLayout } from '../fencing/znode-layout.js';
+import { isBareContainer } from '../leader-election/znode-layout.js';
+import { partitionsLayout } from '../partitions/znode-layout.js';
+import { queueLayout } from '../queue/znode-layout.js';
+import { runOnceLayout } from '../run-once/znode-layout.js';
+import { scheduleLayout } from '../schedule/znode-layout.js';
+import { type Layout, NEVER, type ZnodeVersion } from '../internal/znode-layout.js';
+
+/** The locks of the package `@zkl/redlock`, whose holders may have ended. */
+const redlockLayout: Layout = (path, _, mark) => {
+  if (/\/redlock\/(?:lock|hash)-[^/]*$/.test(path)) mark(path, NEVER);
+};
+
+/** Whether a znode looks like one that a recipe creates only to hold its children. */
+export function isRecipeParent(path: string, version: ZnodeVersion): boolean {
+  return isBareContainer(version) || (path.endsWith('/redlock') && !version.data?.length);
+}
+
+/**
+ * What each recipe stores, by the name of its file. If two layouts mark a path, the first applies.
+ * `@zkl/node-cron` and `@zkl/nestjs` store only what these recipes do.
+ *
+ * - `ephemeral`: only ephemeral znodes, in containers without a value of the application.
+ * - `plain`: znodes like the application's own, which go back in time and are pruned with those.
+ */
+export const LAYOUTS = {
+  schedule: scheduleLayout,
+  'double-barrier': doubleBarrierLayout,
+  partitions: partitionsLayout,
+  redlock: redlockLayout,
+  queue: queueLayout,
+  fencing: fencingLayout,
+  'run-once': runOnceLayout,
+  claim: claimLayout,
+  'only-one': claimLayout,
+  barrier: 'plain',
+  counter: 'plain',
+  'live-value': 'plain',
+  group: 'ephemeral',
+  'leader-election': 'ephemeral',
+  lease: 'ephemeral',
+  lock: 'ephemeral',
+  'multi-lock': 'ephemeral',
+  'persistent-ephemeral': 'ephemeral',
+  'read-write-lock': 'ephemeral',
+  semaphore: 'ephemeral',
+  'service-discovery': 'ephemeral',
+  'with-lock': 'ephemeral',
+} as const satisfies Record<string, Layout | 'ephemeral' | 'plain'>;

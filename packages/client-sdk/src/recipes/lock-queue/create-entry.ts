@@ -1,0 +1,171 @@
+import type { Session } from '../../client/api/session.js';
+import type { Stat } from '../../base/api/results.js';
+import type { Transaction, TransactionResult } from '../../base/api/transaction.js';
+import { isZklError } from '../../base/api/zkl-error.js';
+import { IMPLICIT_CONTAINER } from '../../base/call-markers/implicit-container.js';
+import { internalsOf } from '../internal/internals-of.js';
+import type { Turn } from '../../engine/stream/connection/stream-lock-waiters.js';
+import { explainMissing, foldersAbove, PATIENTLY, type OwnZnode } from '../internal/ownership/own-znode.js';
+import { parseEntryName } from '@zkl/wire/internal';
+import type { Place } from './entries-ahead.js';
+import type { Front } from './queue-front.js';
+import { errorOfCall } from '../internal/reword-error.js';
+
+/** Describes the queue entry to create. */
+export interface PlaceTerms {
+  /** The application's call, for errors. Default: `acquire` or `tryAcquire`. */
+  readonly call?: string;
+  /** The parent znode of the queue, which is created on demand. */
+  readonly folder: string;
+  /** The data of the parent znode, if it has to be created. Default: none. */
+  readonly folderData?: string | undefined;
+  /** The recipe itself writes to the parent znode, so a write must not make that persistent. */
+  readonly setsFolderData?: boolean;
+  /** Fail with `NO_NODE` instead of creating the parent znode and its ancestors as containers. */
+  readonly isParentRequired?: boolean;
+  /** The part of the entry's name before the sequence number. */
+  readonly prefix: string;
+  /** The data of the entry. Default: none. */
+  readonly data?: Uint8Array | string | undefined;
+  /** The znodes whose stats the transaction reads after it has created the entry. */
+  readonly reads?: readonly string[];
+}
+
+/** A queue entry that this client created. */
+export interface OwnPlace extends Place, OwnZnode {
+  /** The length of the queue before this entry was added. */
+  readonly countBefore: number;
+  /** Set if the server was asked to report when this entry is the first. */
+  readonly turn: Turn | undefined;
+  /** The results of the terms' `reads`. */
+  readonly stats: readonly (Stat | undefined)[] | undefined;
+}
+
+/** A per-session cache of znodes that were seen to exist. They may have been deleted since. */
+interface Known {
+  /** The znodes one level above the queues' parent znodes. */
+  readonly parents: Set<string>;
+  /** The queues' parent znodes, each with the time at which a join last found it. */
+  readonly folders: Map<string, number>;
+}
+
+const knownBy = new WeakMap<Session, Known>();
+const KNOWN_MAX = 256;
+/**
+ * A parent znode that was in use this recently almost certainly still exists, because an empty
+ * container is kept for ten seconds.
+ */
+const RECENT_MS = 1_000;
+const CONTAINER = { mode: 'container' } as const;
+const SEQUENTIAL = { mode: 'ephemeralSequential' } as const;
+
+/**
+ * Appends an entry to a queue with one transaction, which also creates missing ancestors. Existing
+ * ancestors are left out of the transaction, because the caller needs write permission on every
+ * path in it.
+ *
+ * @param mayAwaitTurn - The caller will wait until the entry is the first.
+ * @param seen - Join only if no child has come or gone since this read; otherwise return undefined.
+ */
+export async function takePlace(
+  session: Session,
+  terms: PlaceTerms,
+  mayAwaitTurn: boolean,
+  seen?: Front,
+): Promise<OwnPlace | undefined> {
+  const { folder, isParentRequired = false } = terms;
+  const parent = folder.slice(0, folder.lastIndexOf('/'));
+  if (!knownBy.has(session)) knownBy.set(session, { parents: new Set(), folders: new Map() });
+  const { parents, folders } = knownBy.get(session)!;
+  let missing =
+    isParentRequired || parents.has(parent) || seen?.parent !== undefined ? [] : await missingAbove(session, folder);
+  for (let isRecent = performance.now() < (folders.get(folder) ?? -Infinity) + RECENT_MS; ; isRecent = false) {
+    try {
+      const isThere = seen === undefined ? isRecent || isParentRequired : seen.parent !== undefined;
+      const joined = joining(session, terms, isThere ? undefined : missing, seen).commit(PATIENTLY);
+      const turn = mayAwaitTurn ? internalsOf(session).session?.awaitTurn() : undefined;
+      const result = await joined;
+      if (seen !== undefined && result.branch === 'else') return undefined;
+      if (parents.size === KNOWN_MAX) parents.clear();
+      if (folders.size === KNOWN_MAX) folders.clear();
+      parents.add(parent);
+      if (result.results[0]?.kind === 'existed') folders.set(folder, performance.now());
+      return placeIn(result, terms, turn);
+    } catch (error) {
+      folders.delete(folder);
+      if (isRecent && isZklError(error, 'NO_NODE')) continue;
+      // The entry may exist although we never learned its name. Only closing the session can delete
+      // it.
+      if (isZklError(error) && error.outcome === 'unknown') await session.close();
+      // If the transaction already created every ancestor, the missing znode is the client's
+      // chroot.
+      if (!isZklError(error, 'NO_NODE') || isParentRequired || missing.length === foldersAbove(folder).length)
+        throw errorOfCall(terms.call ?? (seen ? 'tryAcquire' : 'acquire'), explainMissing(error, missing));
+      missing = await missingAbove(session, folder);
+    }
+  }
+}
+
+/**
+ * Returns the missing ancestors. A local read is enough to find that an ancestor exists: if the
+ * read was stale, the transaction just fails. Absence is confirmed by a linearizable read, because
+ * the caller may lack the permission to create the ancestor.
+ */
+async function missingAbove(session: Session, folder: string): Promise<string[]> {
+  let missing = foldersAbove(folder);
+  const early = await internalsOf(session).session?.streams?.findMissing(missing, PATIENTLY.timeoutMs);
+  if (early !== undefined) return early;
+  for (const consistency of ['local', 'linearizable'] as const) {
+    const stats = await Promise.all(missing.map((path) => session.exists(path, { ...PATIENTLY, consistency })));
+    missing = missing.filter((_, at) => stats[at] === undefined);
+  }
+  return missing;
+}
+
+/**
+ * @param missing - The ancestors to create. Undefined if the parent znode is expected to exist,
+ *   which halves the size of the transaction.
+ */
+function joining(
+  session: Session,
+  terms: PlaceTerms,
+  missing: readonly string[] | undefined,
+  seen: Front | undefined,
+): Transaction {
+  const { folder } = terms;
+  const steps = session.transaction();
+  if (missing !== undefined) {
+    steps.when(folder, { exists: false });
+    for (const above of missing) steps.create(above, null, { ...IMPLICIT_CONTAINER, ifAbsent: true });
+    const mode = terms.setsFolderData === true ? CONTAINER : IMPLICIT_CONTAINER;
+    addEntry(steps.create(folder, terms.folderData ?? null, mode), terms);
+    if (seen !== undefined) return steps.otherwise();
+    steps.otherwise();
+  } else if (seen?.parent !== undefined) {
+    steps.when(folder, { czxid: seen.parent.czxid }).when(folder, { cversion: seen.parent.cversion });
+  }
+  addEntry(steps.exists(folder), terms);
+  return seen === undefined ? steps : steps.otherwise();
+}
+
+/** Adds the steps that create an entry to a transaction. */
+export function addEntry(steps: Transaction, { folder, prefix, data, reads }: PlaceTerms): void {
+  steps.create(`${folder}/${prefix}`, data ?? null, SEQUENTIAL);
+  reads?.forEach((path) => steps.exists(path));
+}
+
+/** @param at - The index of the entry's creation among the results. Default: the last creation. */
+export function placeIn(
+  { results, zxid }: TransactionResult,
+  { folder, prefix, reads }: PlaceTerms,
+  turn?: Turn,
+  at = -1 - (reads?.length ?? 0),
+): OwnPlace {
+  const [found, created] = [results[0], results.at(at)];
+  const place = created?.kind === 'created' ? parseEntryName(created.path.slice(folder.length + 1)) : undefined;
+  if (created?.kind !== 'created' || place === undefined)
+    throw new Error(`The server did not return the new queue entry under ${folder}`);
+  const countBefore = found?.kind === 'existed' ? (found.stat?.numChildren ?? Infinity) : 0;
+  const stats = reads && results.slice(-reads.length).map((read) => (read.kind === 'existed' ? read.stat : undefined));
+  return { name: place.name, prefix, number: place.number, path: created.path, czxid: zxid, countBefore, turn, stats };
+}

@@ -1,0 +1,209 @@
+import { formatEntryName, lockEntryOf, parseEntryName, type EntryName } from '@zkl/wire/internal';
+import type { Child, ChildrenPage, Stat } from '../../base/api/results.js';
+import type { Session } from '../../client/api/session.js';
+import { PATIENTLY, type OwnZnode } from '../internal/ownership/own-znode.js';
+
+/** The page size for listing a queue. Most queues fit into one page. */
+export const LOOK = 64;
+/** The first character that sorts after all digits. */
+export const AFTER_DIGITS = ':';
+
+/** One queue entry: a sequential znode. */
+export type Place = EntryName;
+
+/** The queue entries among `names`, sorted by sequence number. */
+export function queueOf(names: readonly string[]): readonly Place[] {
+  return names.flatMap((name) => parseEntryName(name) ?? []).sort((a, b) => a.number - b.number);
+}
+
+/** The queue entry of a child that was listed with its stat, if it is a contender. */
+export function contenderOf({ name, stat }: Child): Place | undefined {
+  return lockEntryOf(name, stat?.ephemeralOwner !== 0n);
+}
+
+/**
+ * Whether a listing may jump over all names that continue this prefix with a digit. After a prefix
+ * of only hexadecimal digits, or none, those would include kazoo's entries.
+ */
+export function canSkip({ prefix }: Place): boolean {
+  return /[^\da-f]/.test(prefix);
+}
+
+/** What is known about the entries ahead of our own. */
+export interface Ahead {
+  /** The nearest earlier entry that blocks ours, which is the one to wait for. */
+  readonly inTheWay: Place | undefined;
+  /**
+   * No entry lies between `inTheWay` and ours; if `inTheWay` is undefined, no entry is ahead at
+   * all. Also false if the listing was incomplete.
+   */
+  readonly isNext: boolean;
+  /** `inTheWay` is the only entry ahead of ours. Also false if the listing was incomplete. */
+  readonly isSecond: boolean;
+  /** The zxid of a state that contained both `inTheWay` and our entry. */
+  readonly zxid: bigint;
+}
+
+/**
+ * Finds the entries ahead of our own, at a cost that does not depend on the length of the queue.
+ * Children are listed in name order, so the entries of each prefix are contiguous: the oldest come
+ * first, and our nearest predecessors sort just below our sequence number. The whole queue is
+ * listed only if there is a long gap in the numbers.
+ */
+export class PlacesAhead {
+  readonly #session: Session;
+  readonly #folder: string;
+  readonly #own: Place & OwnZnode;
+  readonly #waitsFor: ((prefix: string) => boolean) | undefined;
+
+  /**
+   * @param waitsFor - Whether earlier entries with this name prefix block ours. If undefined, all
+   *   earlier entries do.
+   */
+  constructor(
+    session: Session,
+    folder: string,
+    own: Place & OwnZnode,
+    waitsFor: ((prefix: string) => boolean) | undefined,
+  ) {
+    this.#session = session;
+    this.#folder = folder;
+    this.#own = own;
+    this.#waitsFor = waitsFor;
+  }
+
+  /**
+   * Guesses the blocking entry without a read: the entry with our prefix and the preceding sequence
+   * number. That entry may have been deleted, or may never have existed. Undefined if entries with
+   * our prefix do not block ours.
+   *
+   * @param count - The length of the queue before our entry was added.
+   */
+  guess(count: number): Ahead | undefined {
+    const { prefix, czxid } = this.#own;
+    const number = this.#own.number - 1;
+    const inTheWay = { name: prefix + digits(number), prefix, number };
+    if (number < 0 || !this.#blocks(inTheWay)) return undefined;
+    return { inTheWay, isNext: true, isSecond: count === 1, zxid: czxid };
+  }
+
+  /** Whether the entry at `path` exists and is older than ours. */
+  async isThere(path: string): Promise<boolean> {
+    return this.#isOlder(await this.#session.exists(path, this.#options));
+  }
+
+  /** Like `look`, but reads only our entry and the guessed one. Undefined unless both exist. */
+  async confirmGuess(count: number): Promise<Ahead | undefined> {
+    const guess = this.guess(count);
+    if (guess?.inTheWay === undefined) return undefined;
+    const reads = [{ exists: this.#own.path }, { exists: `${this.#folder}/${guess.inTheWay.name}` }] as const;
+    const { answers, zxid } = await this.#session.multiRead(reads, this.#options);
+    const [own, other] = answers.map((answer) => (answer.kind === 'failed' ? undefined : answer.stat));
+    return own?.czxid === this.#own.czxid && this.#isOlder(other) ? { ...guess, zxid } : undefined;
+  }
+
+  #isOlder(stat: Stat | undefined): boolean {
+    return stat !== undefined && stat.ephemeralOwner !== 0n && stat.czxid < this.#own.czxid;
+  }
+
+  /** Reads the queue. Undefined if our entry has been deleted. */
+  async look(): Promise<Ahead | undefined> {
+    const { path, czxid, prefix } = this.#own;
+    // Two pages are usually enough: the start of the queue, and the names that sort after all
+    // entries with our prefix.
+    const reads = [
+      { exists: path },
+      { children: this.#folder, withStat: true, pageSize: LOOK },
+      { children: this.#folder, withStat: true, pageSize: LOOK, startAfter: prefix + AFTER_DIGITS },
+    ] as const;
+    const { answers, zxid } = await this.#session.multiRead(reads, this.#options);
+    const [own, first, others] = answers;
+    if (own.kind === 'failed') throw own.error;
+    if (own.stat?.czxid !== czxid || first.kind === 'failed' || others.kind === 'failed') return undefined;
+    const inTheWay = await this.#last(first.page, others.page);
+    const before = first.page.more ? undefined : this.#before(first.page);
+    const isSeen = before !== undefined && before.at(-1)?.name === inTheWay?.name;
+    return {
+      inTheWay,
+      isNext: this.#waitsFor === undefined || isSeen,
+      isSecond: inTheWay !== undefined && before?.length === 1,
+      zxid,
+    };
+  }
+
+  /**
+   * Finds the nearest earlier entry that blocks ours. The pages need not be read at the same zxid,
+   * because earlier entries can only disappear and are never recreated.
+   */
+  async #last(first: ChildrenPage, others: ChildrenPage): Promise<Place | undefined> {
+    let last: Place | undefined;
+    // Skipped entries that are far ahead of ours matter only if no prefix has a near one.
+    let hasSkippedFar = false;
+    for (let page = first; ;) {
+      last = later(last, this.#lastOf(page));
+      const end = page.children.at(-1);
+      if (!page.more || end === undefined) {
+        const isNear = last !== undefined && last.number >= this.#own.number - LOOK;
+        return hasSkippedFar && !isNear ? this.#lastOfAll() : last;
+      }
+      const place = contenderOf(end);
+      if (place === undefined || !canSkip(place)) {
+        page = await this.#page(end.name, 1_000);
+        continue;
+      }
+      if (this.#blocks(place)) {
+        const nearby = await this.#page(place.prefix + digits(this.#own.number - LOOK - 1));
+        // Other children among the entries can push our predecessor off this page.
+        const isCut = nearby.more && (nearby.children.at(-1)?.name ?? '') < place.prefix + digits(this.#own.number - 1);
+        const near = this.#lastOf(nearby);
+        if (isCut) return this.#lastOfAll();
+        hasSkippedFar ||= near?.prefix !== place.prefix;
+        last = later(last, near);
+      }
+      page = place.prefix === this.#own.prefix ? others : await this.#page(place.prefix + AFTER_DIGITS);
+    }
+  }
+
+  async #lastOfAll(): Promise<Place | undefined> {
+    let last: Place | undefined;
+    let startAfter: string | undefined;
+    for (;;) {
+      const page = await this.#page(startAfter, 1_000);
+      last = later(last, this.#lastOf(page));
+      startAfter = page.children.at(-1)?.name;
+      if (!page.more || startAfter === undefined) return last;
+    }
+  }
+
+  #page(startAfter: string | undefined, pageSize = LOOK): Promise<ChildrenPage> {
+    return this.#session.listChildren(this.#folder, { ...this.#options, withStat: true, startAfter, pageSize });
+  }
+
+  #lastOf(page: ChildrenPage): Place | undefined {
+    return this.#before(page).findLast((place) => this.#blocks(place));
+  }
+
+  #before({ children }: ChildrenPage): readonly Place[] {
+    return children
+      .flatMap((child) => contenderOf(child) ?? [])
+      .filter(({ number }) => number < this.#own.number)
+      .sort((a, b) => a.number - b.number);
+  }
+
+  #blocks({ number, prefix }: Place): boolean {
+    return number < this.#own.number && (this.#waitsFor?.(prefix) ?? true);
+  }
+
+  /** A local read is enough, from any server that has applied the creation of our entry. */
+  get #options() {
+    return { ...PATIENTLY, consistency: 'local', atLeast: this.#own.czxid } as const;
+  }
+}
+
+function later(a: Place | undefined, b: Place | undefined): Place | undefined {
+  return a === undefined || (b !== undefined && b.number > a.number) ? b : a;
+}
+
+function digits(number: number): string {
+  return formatEntryName('', Math.max(0, number));
+}

@@ -1,0 +1,65 @@
+/**
+ * When a leader steps down although it has a quorum. No read is served and no session heartbeat is
+ * confirmed during an election, so the others must be able to finish one.
+ */
+
+import type { CoreContext } from '../core-context.js';
+import type { LearnerProgress } from '../learner-progress.js';
+import { slowAppendTicksOf } from '../timing.js';
+import { compareZxid } from '../zxid.js';
+
+/**
+ * The longest ack of a quick follower, in synchronization timeouts. An election takes about nine
+ * syncs, and a default session survives an outage of three and a half such timeouts.
+ */
+const QUICK_ACK_TIMEOUTS = 1 / 4;
+/** If all links are slow, each server tries only once in this many synchronization timeouts. */
+const SLOW_LINKS_RETRY_TIMEOUTS = 300;
+/** A larger limit for blocks does not make a link slow. */
+const APPEND_BYTES_MAX = 1 << 20;
+
+/**
+ * Whether a leader should step down although the others commit without its failed disk. If they are
+ * slow, it stays until it holds as many unwritten blocks as a follower may.
+ */
+export function shouldYield(ctx: CoreContext): boolean {
+  if (!ctx.disk.isFailed) return false;
+  return ctx.disk.unwrittenBytes >= ctx.options.inflightBytes || isQuickQuorum(ctx, ({ counts }) => counts);
+}
+
+/**
+ * Whether the others would commit if one of them did not have to catch up from this leader's disk.
+ * That disk never counts as failed, because nothing is committed without it.
+ */
+export function blocksQuorum(ctx: CoreContext): boolean {
+  const { disk, committed, now, ticks } = ctx;
+  if (!disk.isOverdue || !disk.isQuorumStalled) return false;
+  const isAhead = (learner: LearnerProgress): boolean => learner.counts && compareZxid(learner.durable, committed) > 0;
+  const awaitsRead = ({ stage, recovering, inflightBytes, diskReadAt }: LearnerProgress): boolean =>
+    (stage === 'history' || stage === 'snapshot') &&
+    !recovering &&
+    inflightBytes === 0 &&
+    now - diskReadAt >= ticks.election;
+  const hasBetterDisk = [...ctx.learners.values()].some(isAhead);
+  return hasBetterDisk && isQuickQuorum(ctx, (learner) => isAhead(learner) || awaitsRead(learner));
+}
+
+/**
+ * Whether writes pile up behind links that are slower than a cluster needs, so that another
+ * server's are probably better. Pings still pass, so the followers cannot notice it.
+ */
+export function hasSlowLinks(ctx: CoreContext): boolean {
+  const { id, now, ticks, quorums, learners, options, slowLinksAt } = ctx;
+  if (now - slowLinksAt < SLOW_LINKS_RETRY_TIMEOUTS * ticks.sync) return false;
+  const bytesPerTickMin = Math.min(options.appendBytes, APPEND_BYTES_MAX) / slowAppendTicksOf(ticks);
+  const counts = (peer: number): boolean => learners.get(peer)?.counts === true;
+  const isFast = (peer: number): boolean => counts(peer) && learners.get(peer)!.link.bytesPerTick >= bytesPerTickMin;
+  return !quorums.isQuorum((peer) => peer === id || isFast(peer)) && quorums.isQuorum(counts);
+}
+
+function isQuickQuorum({ quorums, learners, ticks }: CoreContext, has: (learner: LearnerProgress) => boolean): boolean {
+  return quorums.isQuorum((id) => {
+    const learner = learners.get(id);
+    return learner !== undefined && learner.ackTicks <= QUICK_ACK_TIMEOUTS * ticks.sync && has(learner);
+  });
+}

@@ -1,0 +1,23 @@
+import { ALL_CHECKERS, stormFragment } from '@zkl/simulator/core';
+import { describe, expect, it } from 'vitest';
+import { parseMoment, TIME_MAX } from '../run/moment-link.js';
+import { Player } from '../run/player.js';
+import { runRandomSeeds } from '../run/random-runs.js';
+import { headlineOf } from './headline.js';
+import { demonstrationOf, MISTAKES } from './bug-descriptions.js';
+
+describe.each(MISTAKES)('the bug $bugs names an invariant', (mistake) => {
+  function expectInvariant(link: string): void {
+    const player = new Player({ ...parseMoment(link), at: TIME_MAX });
+    const invariants = [...ALL_CHECKERS.map((create) => create(player.run.cluster).name), 'liveness'];
+    const { text } = headlineOf(player);
+    expect(invariants, text).toContain(/The broken rule is “(.*)”/.exec(text)?.[1]);
+  }
+
+  it('in its demonstration', () => expectInvariant(demonstrationOf(mistake)));
+
+  it('in the random run that finds it', () => {
+    const { seed } = [...runRandomSeeds(mistake.bugs)].at(-1)!;
+    expectInvariant(stormFragment(seed, { bugs: mistake.bugs }));
+  });
+});

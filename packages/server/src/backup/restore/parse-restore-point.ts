@@ -1,0 +1,22 @@
+import { clockProblem, readMoment } from '../../base/command-line/parse-zxid-or-time.js';
+import type { Until } from '../restore-point.js';
+import { ServerError } from '../../base/errors/server-error.js';
+import { zxidFromBigint } from '../../base/zxid-codec.js';
+
+/**
+ * Parses `--until` as a time or a zxid. `14:30` is rejected, because it could be a time of day or
+ * `epoch:counter`.
+ *
+ * @throws {@link ServerError} `CONFIGURATION`.
+ */
+export function parseUntil(given: string | Date | bigint, nowMs: number): Until {
+  const refused = (problem: string): ServerError =>
+    new ServerError('CONFIGURATION', `--until ${given instanceof Date ? given.toJSON() : String(given)}: ${problem}`);
+  const read = readMoment(given, nowMs);
+  if ('problem' in read) throw refused(read.problem);
+  if ('timeMs' in read) return read;
+  if (read.mayBeClock) throw refused(clockProblem(read.zxid));
+  if (read.zxid === 0n || /^0+:/.test(String(given)))
+    throw refused('no write has that zxid: give a time with its zone, or a zxid (0x100000002, or epoch:counter)');
+  return { zxid: zxidFromBigint(read.zxid) };
+}

@@ -1,0 +1,23 @@
+import { ServerError } from '../errors/server-error.js';
+
+/** What a server uses outside its own memory. */
+export interface Uses {
+  readonly disk: boolean;
+  readonly network: boolean;
+}
+
+/**
+ * Refuses runtimes that only imitate Node.js. Under Deno a server acknowledges writes that it
+ * cannot read back from its disk, and under Bun its port crashes the process.
+ *
+ * @throws ServerError CONFIGURATION
+ */
+export function requireNode({ disk, network }: Uses): void {
+  const { bun, deno } = process.versions;
+  const refused = bun !== undefined && (disk || network) ? `Bun ${bun}` : deno !== undefined && disk && `Deno ${deno}`;
+  if (refused === false) return;
+  throw new ServerError(
+    'CONFIGURATION',
+    `a zkl server needs Node.js, but this is ${refused}. No data was changed. Run zkl-server with Node.js, and connect with createClient`,
+  );
+}

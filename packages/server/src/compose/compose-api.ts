@@ -1,0 +1,174 @@
+import { setMaxListeners } from 'node:events';
+import { ServerResponse } from 'node:http';
+import type { IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
+import type { Zxid } from '@zkl/consensus';
+import { SessionService, WatchService, type ResponseHeader } from '@zkl/protocol';
+import type { AdminSource } from '../api/admin/admin-port.js';
+import { whyNotReady } from '../api/admin/readiness.js';
+import type { DirectOptions } from '../api/direct/direct-connection.js';
+import { PlainGrpc } from '../api/grpc/grpc-fast-path.js';
+import { PartialRequests } from '../api/rpc/partial-requests.js';
+import { StrangerCalls } from '../api/rpc/ungranted-calls.js';
+import { consoleRoute } from '../api/http/console-route.js';
+import { createHttpHandler } from '../api/http/http-handler.js';
+import { metricsRoute } from '../api/http/metrics-route.js';
+import type { HttpRequest, HttpResponse } from '../api/http/http-types.js';
+import { serveAttach, serveExchange } from '../api/grpc/attach-rpc.js';
+import { addToBoth } from '../api/grpc/both-routers.js';
+import { toConnectError } from '../api/rpc/connect-error.js';
+import { guarded } from '../api/rpc/guarded-router.js';
+import { serveWatch } from '../api/grpc/watch-rpc.js';
+import { wrapped, type WrapHandler } from '../api/rpc/wrapped-router.js';
+import { addServices, type RoutesDependencies, type StreamHandlers } from '../api/services/routes.js';
+import { UnaryRequests } from '../api/services/unary-requests.js';
+import { ZooKeeperPort, type ZooKeeperModule } from '../api/zookeeper/zookeeper-port.js';
+import { rejected } from '../base/errors/failure.js';
+import { countJobs } from '../metrics/count-jobs.js';
+import type { ServerMetrics } from '../metrics/metrics.js';
+import { messageBytesMax, valueBytesPossible } from '../options/message-sizes.js';
+import type { RunContext } from './server-context.js';
+import { diagnosticsReader } from './server-diagnostics.js';
+import type { DataLayers } from './server-layers.js';
+
+/** A started request must arrive completely within this time, as the port requires for HTTP/1.1. */
+const REQUEST_ARRIVES_MS = 60_000;
+
+/** The entry points of the client API, which the listening ports call. */
+export interface Api {
+  readonly handleHttp: (request: HttpRequest, response: HttpResponse) => void;
+  /** Sees each HTTP/2 request first. Returns false for a request that `handleHttp` must serve. */
+  readonly handleStream: (stream: ServerHttp2Stream, headers: IncomingHttpHeaders) => boolean;
+  /** What connections that use zkl's own framing instead of HTTP/2 need. */
+  readonly direct: DirectOptions;
+  readonly zookeeper: ZooKeeperPort;
+  readonly admin: AdminSource;
+  /** Closes all open streams with `SHUTTING_DOWN`. */
+  readonly closeStreams: () => void;
+}
+
+/** The parts that exist only if an option asks for them. */
+interface OptionalParts {
+  readonly metrics: ServerMetrics | undefined;
+  readonly spans: WrapHandler | undefined;
+  readonly zookeeper: ZooKeeperModule | undefined;
+}
+
+/** Builds the client API: the same services over every protocol, behind one access control. */
+export function composeApi(
+  context: RunContext,
+  layers: DataLayers,
+  { metrics, spans, zookeeper: zookeeperModule }: OptionalParts,
+): Api {
+  const { options, logger, accessControl } = context;
+  const { membership, view } = layers.replica;
+  const shutdown = new AbortController();
+  // Each open stream listens to this signal, so many listeners are not a leak.
+  setMaxListeners(0, shutdown.signal);
+  const services = serviceDependencies(context, layers, metrics, shutdown.signal);
+  const readMaxBytes = messageBytesMax(options.limits);
+  const partialRequests = new PartialRequests({
+    bytesMax: options.limits.requestBytesInFlightMax,
+    timeoutMs: REQUEST_ARRIVES_MS,
+  });
+  const strangerCalls = new StrangerCalls();
+  const grpc = new PlainGrpc({ readMaxBytes, partialRequests, strangerCalls, spans, logger, accessControl });
+  const handlers = streamHandlers(services);
+  grpc.addStream(`/${SessionService.typeName}/Attach`, handlers.attach);
+  grpc.addStream(`/${SessionService.typeName}/Exchange`, handlers.exchange);
+  grpc.addStream(`/${WatchService.typeName}/Watch`, handlers.watch);
+  const renderMetrics = options.metrics ? metrics?.render.bind(metrics) : undefined;
+  const serve = createHttpHandler({
+    partialRequests,
+    strangerCalls,
+    spans,
+    accessControl,
+    valueBytesMax: valueBytesPossible(options.limits),
+    readMaxBytes,
+    expandedBytesMax: options.limits.requestBytesInFlightMax,
+    corsAllowedOrigins: options.corsAllowedOrigins,
+    hosts: [...options.allowedHosts, options.host, options.ownAddress.host],
+    membership,
+    logger,
+    httpRoutes: renderMetrics === undefined ? [] : [metricsRoute(renderMetrics)],
+    serveConsole: consoleRoute(options.console, () => accessControl.status.openToEverybody),
+    routes: (router) =>
+      addServices(guarded(wrapped(addToBoth(router, grpc), spans), accessControl), services, handlers),
+  });
+  context.dependencies.onCalls?.(grpc);
+  const limits = context.dependencies.bounds?.zookeeper;
+  const zookeeper = new ZooKeeperPort(
+    { ...layers, options, logger, accessControl, partialRequests, limits },
+    zookeeperModule,
+  );
+  return {
+    handleHttp: (request, response) => {
+      // Keeps the client from sending its next request on a connection that is about to close.
+      if (view.stopping && response instanceof ServerResponse) response.shouldKeepAlive = false;
+      serve(request, response);
+    },
+    handleStream: (stream, headers) => grpc.take(stream, headers),
+    direct: { services: grpc, readMaxBytes, partialRequests, accessControl },
+    zookeeper,
+    admin: {
+      whyNotReady: () => whyNotReady(layers.replica),
+      metrics: renderMetrics,
+    },
+    closeStreams: () => {
+      zookeeper.stop();
+      shutdown.abort(toConnectError(rejected('SHUTTING_DOWN'), view.leaderId));
+    },
+  };
+}
+
+function serviceDependencies(
+  context: RunContext,
+  layers: DataLayers,
+  metrics: ServerMetrics | undefined,
+  shutdownSignal: AbortSignal,
+): RoutesDependencies {
+  const { options } = context;
+  const { node, view, levels, levelGate, state, history } = layers.replica;
+  const unary = new UnaryRequests({
+    // Unary requests reach the leader in the same way as the requests of a session stream.
+    ...layers.coordination.streams,
+    levelGate,
+    serverId: options.serverId,
+    requestTimeoutMs: options.timing.requestTimeoutMs,
+    onRequestEnd: (method, code, durationMs) => metrics?.onRequestEnd(method, code, durationMs),
+  });
+  return {
+    options,
+    node,
+    view,
+    levels,
+    memory: { state, history },
+    coordination: layers.coordination,
+    backups: layers.backups,
+    status: layers.status,
+    diagnostics: diagnosticsReader(context, layers),
+    onDefect: (error) =>
+      context.logger.error({ event: 'defect', error }, 'the data could not be checked; this is a bug in zkl'),
+    findJobProblems: (isWanted, onProblems) => countJobs(state, isWanted, onProblems),
+    unary,
+    replica: layers.replica,
+    ownPort: () => context.ownAddress().port,
+    shutdownSignal,
+  };
+}
+
+function streamHandlers({ unary, coordination, shutdownSignal }: RoutesDependencies): StreamHandlers {
+  const { streams } = coordination;
+  const context = {
+    header: (zxid: Zxid): ResponseHeader => unary.header(zxid),
+    leaderId: () => unary.leaderId,
+    get valueBytesMax(): number {
+      return unary.valueBytesMax;
+    },
+    writeBytesMax: unary.writeBytesMax,
+  };
+  return {
+    attach: (stream, permit) => serveAttach(stream, streams, context, permit),
+    exchange: (stream, permit) => serveExchange(stream, streams, context, permit),
+    watch: (stream, permit) => serveWatch(stream, unary, streams, shutdownSignal, permit),
+  };
+}

@@ -1,0 +1,91 @@
+import { totalmem } from 'node:os';
+import { getHeapStatistics } from 'node:v8';
+import type { Logger } from '../base/logging/logger.js';
+import { cgroupMemoryBytes, readOrEmpty } from './cgroup-memory.js';
+
+const MIB = 1024 * 1024;
+
+/**
+ * Memory that a server needs in addition to its data: the Node.js runtime, the change history, and
+ * requests and log blocks in flight.
+ */
+const OWN_BYTES = 200 * MIB;
+/**
+ * The share of the remaining memory that data may use. The rest is headroom for freed memory that
+ * is not yet returned to the OS, and for old values that a snapshot in progress retains.
+ */
+const DATA_SHARE = 0.7;
+const DATA_BYTES_MIN = 16 * MIB;
+
+/** The least memory in which a server with little data can restart, whatever the age of its log. */
+export const MEMORY_BYTES_MIN = 256 * MIB;
+
+/** How long the memory limit is cached. The cgroup limit can change while the server runs. */
+const CACHE_MS = 10_000;
+
+/**
+ * Returns a function that computes the default of `limits.dataBytesMax` from the memory available
+ * to this process.
+ */
+export function dataBytesByMemory(): () => number {
+  const limitBytes = cachedMemoryBytes();
+  return () => dataBytesFor(limitBytes());
+}
+
+/** Returns a function that gives the memory limit of this process, and is cheap to call. */
+export function cachedMemoryBytes(): () => number {
+  let cached: { readonly atMs: number; readonly bytes: number } | undefined;
+  return () => {
+    const nowMs = performance.now();
+    if (cached === undefined || nowMs - cached.atMs > CACHE_MS) {
+      cached = { atMs: nowMs, bytes: memoryBytes() };
+    }
+    return cached.bytes;
+  };
+}
+
+/** The resident memory of this process. On Linux without mapped files, which it can reclaim. */
+export function anonymousBytes(): number {
+  const kib = Number(/^RssAnon:\s*(\d+)/m.exec(readOrEmpty('/proc/self/status'))?.[1]);
+  try {
+    return kib * 1024 || process.memoryUsage.rss();
+  } catch {
+    // Both open a file, and connections can have taken every descriptor. The peak needs none.
+    return process.resourceUsage().maxRSS * 1024;
+  }
+}
+
+/** A new server runs in half the minimum, so a limit that is too low would show only days later. */
+export function warnIfMemoryLow(logger: Logger): void {
+  const bytes = memoryBytes();
+  if (bytes >= MEMORY_BYTES_MIN) return;
+  logger.warn(
+    { event: 'memory_low', memoryBytes: bytes, memoryBytesMin: MEMORY_BYTES_MIN },
+    `this process has only ${Math.floor(bytes / MIB)} MiB of memory, and may be killed under load or when it restarts with a longer log: give it at least ${MEMORY_BYTES_MIN / MIB} MiB`,
+  );
+}
+
+/** The memory of the machine, or the cgroup (v1 or v2) limit of this process if that is lower. */
+function memoryBytes(): number {
+  return Math.min(totalmem(), process.constrainedMemory() || Infinity, cgroupMemoryBytes());
+}
+
+function dataBytesFor(memory: number): number {
+  return Math.max(DATA_BYTES_MIN, Math.floor((memory - OWN_BYTES) * DATA_SHARE));
+}
+
+/**
+ * The memory budget of all clients: 60 % of the heap, of which streams and watches may take two
+ * thirds. The rest is always enough for the largest response: see `Owners.bufferedBytesMax`.
+ */
+export function clientMemory(heapBytes = oldSpaceBytes()): { memoryBytes: number; bufferedBytes: number } {
+  const memoryBytes = Math.floor(0.4 * heapBytes);
+  return { memoryBytes, bufferedBytes: memoryBytes + Math.max(32 * MIB, Math.floor(memoryBytes / 2)) };
+}
+
+/** V8's heap limit includes up to 192 MiB of young generation, where nothing lasting can stay. */
+function oldSpaceBytes(): number {
+  const flags = [process.env.NODE_OPTIONS, ...process.execArgv].join(' ');
+  const given = Number([...flags.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1]) * MIB;
+  return Math.min(given || Infinity, getHeapStatistics().heap_size_limit);
+}

@@ -1,0 +1,17 @@
+import { expect, it } from 'vitest';
+import { Gate } from './network-gate.js';
+
+it.each([Number.POSITIVE_INFINITY, 2 ** 31])('lets nothing pass that is delayed by %s ms', async (delayMs) => {
+  const slow = new Gate();
+  const quick = new Gate();
+  const passed: string[] = [];
+  slow.delay(delayMs);
+  slow.pass(() => passed.push('slow'));
+  // A timer that overflows would have ended long before this one.
+  quick.delay(20);
+  await new Promise<void>((resolve) => quick.pass(resolve));
+  expect(passed).toEqual([]);
+  slow.clear();
+  slow.delay(0);
+  await new Promise<void>((resolve) => slow.pass(resolve));
+});

@@ -1,0 +1,66 @@
+import { expect, it } from 'vitest';
+import { COMMAND_KINDS, type KindName, levelToApply } from './command-kinds.js';
+import { CommandReader } from './command-reader.js';
+import { LEVEL_MAX } from './feature-levels.js';
+
+/** The highest feature level that a released server supports. */
+const RELEASED_LEVEL_MAX = 7;
+
+/** The kinds that released servers know, with their levels. Extend it only at a release. */
+const RELEASED: Partial<Record<KindName, number>> = {
+  create: 0,
+  set: 0,
+  delete: 0,
+  deleteRecursive: 0,
+  transaction: 0,
+  setQuota: 0,
+  registerWrite: 0,
+  registerGuess: 0,
+  sessionOpen: 0,
+  sessionClose: 0,
+  createWithParents: 3,
+  put: 3,
+  check: 0,
+  checkAbsent: 0,
+  get: 0,
+  exists: 0,
+  advanceSequence: 5,
+  guarded: 4,
+  setAcl: 4,
+  reap: 0,
+  sessionsExpire: 0,
+  raiseLevel: 0,
+  planLevel: 0,
+  nameHistory: 0,
+  setLimits: 1,
+  as: 2,
+  sessionAttach: 4,
+  sessionsCheckpoint: 5,
+};
+
+const released = Object.entries(COMMAND_KINDS).filter(([name]) => name in RELEASED);
+
+it('keeps the feature level of each released kind', () => {
+  expect(Object.fromEntries(released.map(([name, { level }]) => [name, level]))).toEqual(RELEASED);
+});
+
+it('gives any other kind a feature level that no released server supports', () => {
+  const unsafe = Object.entries(COMMAND_KINDS).filter(([name, { level, isAppliedBelowLevel }]) => {
+    const hasNewLevel = level > RELEASED_LEVEL_MAX && level <= LEVEL_MAX && !isAppliedBelowLevel;
+    return !(name in RELEASED) && !hasNewLevel;
+  });
+  expect(unsafe, 'released servers cannot apply these kinds: add a level to feature-levels.ts').toEqual([]);
+});
+
+it.each([
+  [{}, 0],
+  [{ callerLength: 0 }, 2],
+  [{ callerLength: 0, isGuarded: true }, 4],
+  [{ callerLength: 0, advancesSequence: true }, 5],
+])('applies each released kind with %o from the same feature level as release 0.4', (fields, levelMin) => {
+  const levels: Record<number, number> = { 12: 4, 13: 4, 14: 4, 15: 5, 27: 2, 29: 5 };
+  for (const [, { number: kind }] of released) {
+    const reader = Object.assign(new CommandReader(), { kind, callerLength: -1 }, fields);
+    expect(levelToApply(reader), `kind ${kind}`).toBe(Math.max(levelMin, levels[kind] ?? 0));
+  }
+});

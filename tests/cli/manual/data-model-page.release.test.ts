@@ -1,0 +1,21 @@
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { Cleanup } from '../../support/cleanup.js';
+import { blocksOf, Project, readPage } from './follow-page.js';
+import { runSnippet } from '../run-zkl.js';
+
+test('the commands and the JavaScript in docs/data-model.md do what the page says', async () => {
+  await using cleanup = new Cleanup();
+  const project = await Project.create(cleanup);
+  await project.linkPackages();
+  const page = await readPage('docs/data-model.md');
+  await project.follow(page);
+
+  const fragments = blocksOf(page).filter(({ language }) => language === 'js');
+  const program = fragments.map(({ text }) => text).join('');
+  await project.save('basics.mjs', program);
+  const { code, stdout, stderr } = await runSnippet(join(project.directory, 'basics.mjs'));
+  expect([code, stderr]).toEqual([0, '']);
+  const promised = [...program.matchAll(/\/\/ prints: (.*)/g)].map(([, line]) => line);
+  expect(stdout.trimEnd().split('\n')).toEqual(promised);
+});
