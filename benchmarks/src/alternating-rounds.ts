@@ -4,7 +4,7 @@ import { median } from './latencies.js';
  * Measures each side once per round, and returns the figures by side. The order is reversed in
  * every other round, so that a drift in the machine's speed affects all sides alike.
  */
-export async function inTurns<T, R>(
+export async function inAlternatingRounds<T, R>(
   sides: readonly T[],
   rounds: number,
   turn: (side: T, round: number) => Promise<R>,

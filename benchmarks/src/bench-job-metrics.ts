@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createClient, type Client } from '@zkl/client-sdk';
 import { serverCpuMs, withCluster } from './bench-cluster.js';
-import { TurnProbe } from './event-loop-probe.js';
+import { EventLoopProbe } from './event-loop-probe.js';
 
 const SCRAPE_INTERVAL_MS = 15_000;
 const INSTANCES = 3;
@@ -12,7 +12,7 @@ export async function benchJobMetrics(
   { jobs, scrapes }: { readonly jobs: number; readonly scrapes: number },
   print: (line: string) => void,
 ): Promise<void> {
-  using probe = new TurnProbe();
+  using probe = new EventLoopProbe();
   await withCluster({ servers: 1, environment: probe.environment }, async (cluster) => {
     await using client = createClient({ endpoints: cluster.endpoints, timeoutMs: 60_000 });
     await storeJobs(client, jobs);

@@ -3,7 +3,7 @@ import { mkdtemp, open, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { openDataFolder } from '@zkl/log-store';
-import { inTurns, medianRatio } from './alternating-rounds.js';
+import { inAlternatingRounds, medianRatio } from './alternating-rounds.js';
 import { median } from './latencies.js';
 import { Cleanup } from './locks/cleanup.js';
 
@@ -30,8 +30,8 @@ export async function benchLogStore(options: BenchLogStoreOptions, print: (line:
     const sides = await openSides(cleanup, entries);
     const turn = async (append: Append): Promise<number> => batch * (await callsPerSecond(append, seconds));
     // Unmeasured rounds, in which Node.js compiles.
-    await inTurns(sides, 2, turn);
-    const [own = [], bare = []] = await inTurns(sides, rounds, turn);
+    await inAlternatingRounds(sides, 2, turn);
+    const [own = [], bare = []] = await inAlternatingRounds(sides, rounds, turn);
     row(String(batch), median(own).toFixed(0), median(bare).toFixed(0), medianRatio(own, bare).toFixed(2));
   }
 }

@@ -5,7 +5,7 @@ import nodeTls, { type EphemeralKeyInfo } from 'node:tls';
 import type { ProcessCluster } from '@zkl/cli/cluster';
 import { serverCpuMs, withCluster } from './bench-cluster.js';
 import { usageOf } from './compare/systems/usage.js';
-import { inTurns, medianRatio } from './alternating-rounds.js';
+import { inAlternatingRounds, medianRatio } from './alternating-rounds.js';
 import { builtSdk } from './locks/built-sdk.js';
 import { Cleanup } from './locks/cleanup.js';
 import type { Sdk } from './locks/zkl.js';
@@ -59,7 +59,7 @@ export async function benchTls(options: BenchTlsOptions, print: (line: string) =
       print(`${'median (least to most)'.padEnd(48)}${'clear text'.padStart(28)}${'TLS'.padStart(28)}   ratio`);
       // First: a server that has worked has memory to spare, and would not grow.
       if (measures('idle')) {
-        const sizes = await inTurns(clusters, 3, (one, round) => idleKb(one, round + 1, settings));
+        const sizes = await inAlternatingRounds(clusters, 3, (one, round) => idleKb(one, round + 1, settings));
         row('an idle connection, KB in the server', 0, sizes);
       }
       if (measures('writes')) {
@@ -67,7 +67,7 @@ export async function benchTls(options: BenchTlsOptions, print: (line: string) =
         row('one write at a time, p50 in ms', 3, await writes(clusters, 1, settings));
       }
       if (!measures('failover')) return;
-      const runs = await inTurns(clusters, options.kills, (one) => failOver(one, settings));
+      const runs = await inAlternatingRounds(clusters, options.kills, (one) => failOver(one, settings));
       const figure = (name: keyof Failover): number[][] => runs.map((own) => own.map((run) => run[name]));
       row(`leader killed to ${options.clients} clients written, ms`, 0, figure('elapsedMs'));
       row('  CPU time of clients and servers, ms', 0, figure('cpuMs'));
@@ -96,8 +96,8 @@ async function writes(clusters: Pair<ProcessCluster>, inFlight: number, settings
     const { latencies, elapsedMs } = await load.run(settings.seconds * 1_000);
     return inFlight === 1 ? (latencies.percentiles(0.5)[0] ?? Number.NaN) : (latencies.count / elapsedMs) * 1_000;
   };
-  await inTurns([clear, secure], WARM_UP_SECONDS, (load) => load.run(1_000));
-  return await inTurns([clear, secure], settings.rounds, turn);
+  await inAlternatingRounds([clear, secure], WARM_UP_SECONDS, (load) => load.run(1_000));
+  return await inAlternatingRounds([clear, secure], settings.rounds, turn);
 }
 
 /** Clients that have made a call, fifty at a time. */

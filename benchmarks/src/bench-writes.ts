@@ -1,5 +1,5 @@
 import { serverCpuMs, startVersion, withCluster, type Version } from './bench-cluster.js';
-import { inTurns, medianRatio } from './alternating-rounds.js';
+import { inAlternatingRounds, medianRatio } from './alternating-rounds.js';
 import { median, type Latencies } from './latencies.js';
 import { builtSdk } from './locks/built-sdk.js';
 import { Cleanup } from './locks/cleanup.js';
@@ -49,8 +49,15 @@ export async function benchWrites(options: BenchWritesOptions, print: Print): Pr
       await using row = new Cleanup();
       const sides = await startLoads(row, versions, options, inFlight);
       // Later rows run mostly the same code as the first.
-      await inTurns(sides, Math.ceil(options.warmupSeconds / (index === 0 ? 1 : 4)), ({ load }) => load.run(1_000));
-      printRow(`${inFlight} in flight`, versions, await inTurns(sides, rounds, (side) => turn(side, seconds)), print);
+      await inAlternatingRounds(sides, Math.ceil(options.warmupSeconds / (index === 0 ? 1 : 4)), ({ load }) =>
+        load.run(1_000),
+      );
+      printRow(
+        `${inFlight} in flight`,
+        versions,
+        await inAlternatingRounds(sides, rounds, (side) => turn(side, seconds)),
+        print,
+      );
     }
     if (options.kills !== undefined) await measureFailover(versions, options, options.kills, print);
   });
@@ -99,7 +106,9 @@ async function measureCold(
   await using cleanup = new Cleanup();
   const sides = await startLoads(cleanup, versions, options, 1);
   const figuresOf = (latencies: Latencies): Figures => [COLD_RATE, ...latencies.percentiles(0.5, 0.99)];
-  const figures = await inTurns(sides, seconds, async ({ load }) => figuresOf(await load.pace(COLD_RATE, COLD_RATE)));
+  const figures = await inAlternatingRounds(sides, seconds, async ({ load }) =>
+    figuresOf(await load.pace(COLD_RATE, COLD_RATE)),
+  );
   printRow(`cold, first ${seconds} s`, versions, figures, print);
 }
 
@@ -111,7 +120,7 @@ async function measureFailover(
 ): Promise<void> {
   await using cleanup = new Cleanup();
   const sides = await startLoads(cleanup, versions, options, 1);
-  const timesMs = await inTurns(sides, kills, async ({ cluster, load }) => {
+  const timesMs = await inAlternatingRounds(sides, kills, async ({ cluster, load }) => {
     await load.run(1_000);
     const { id, pid } = cluster.member((await cluster.leader()).id);
     const killedAtMs = performance.now();

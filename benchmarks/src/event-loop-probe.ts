@@ -5,7 +5,7 @@ import type { ProcessCluster } from '@zkl/cli/cluster';
 import { until } from '../../tests/support/until.js';
 
 /** Reads what `longest-turn.mjs` records in the servers that were started with `environment`. */
-export class TurnProbe implements Disposable {
+export class EventLoopProbe implements Disposable {
   readonly #directory = mkdtempSync(join(tmpdir(), 'zkl-bench-turns-'));
   readonly environment = {
     NODE_OPTIONS: `--import ${new URL('longest-turn.mjs', import.meta.url).href}`,

@@ -47,7 +47,7 @@ function section(spec: CommandSpec): string {
   const lines = [`## \`${usageOf(spec)}\``, ''];
   const where = spec.only === 'shell' ? ' In the shell only.' : '';
   lines.push(wrap(`${spec.summary[0]?.toUpperCase()}${spec.summary.slice(1)}.${where}`, COLUMNS), '');
-  if (spec.teaches !== undefined) lines.push(wrap(spec.teaches, COLUMNS), '');
+  if (spec.explanation !== undefined) lines.push(wrap(spec.explanation, COLUMNS), '');
   lines.push(...optionLines(spec));
   const examples = examplesOf(spec);
   if (examples.length > 0) lines.push('```text', ...examples.map((example) => `zkl> ${example}`), '```', '');

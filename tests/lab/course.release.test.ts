@@ -6,18 +6,18 @@ import type { Page } from 'playwright-core';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { referenceOf } from '../../packages/course/src/sample-answers.js';
 import { EXERCISES } from '../../packages/course/src/exercises.js';
-import { WorkFolder } from '../../packages/course/src/work-directory.js';
+import { WorkDirectory } from '../../packages/course/src/work-directory.js';
 import { chromiumPath, launchChromium } from '../browser/browser.js';
 import { hashesInPage } from './support.js';
 
 const PATIENCE = { timeout: 120_000 };
 
 describe.skipIf(chromiumPath === undefined)("the course's labs", PATIENCE, () => {
-  let folder: WorkFolder;
+  let folder: WorkDirectory;
   let page: Page;
 
   beforeAll(async () => {
-    folder = new WorkFolder(mkdtempSync(join(tmpdir(), 'zkl-course-')));
+    folder = new WorkDirectory(mkdtempSync(join(tmpdir(), 'zkl-course-')));
     for (const exercise of EXERCISES) folder.start(exercise);
     const browser = await launchChromium();
     page = await browser.newPage({ reducedMotion: 'reduce' });

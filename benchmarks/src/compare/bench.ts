@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { Generator, type GeneratorArgs, type GeneratorEvent } from './generators/generator.js';
-import type { Kept } from './kept-resources.js';
+import type { KeptResources } from './kept-resources.js';
 import type { Metrics, Round } from './results.js';
 import { laterWarmupSeconds, type Settings } from './settings.js';
 import { Cluster } from './systems/cluster.js';
@@ -16,9 +16,9 @@ export interface Bench {
   readonly signal: AbortSignal;
   /** The measurements so far. */
   readonly rounds: Round[];
-  readonly warm: Kept<WarmServers>;
+  readonly warm: KeptResources<WarmServers>;
   /** The stopped clusters of the row `restart`. */
-  readonly filled: Kept<Cluster>;
+  readonly filled: KeptResources<Cluster>;
   /** Prints progress. */
   readonly say: (line: string) => void;
 }

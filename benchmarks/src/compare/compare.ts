@@ -1,7 +1,7 @@
 import { mkdir, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Bench, WarmServers } from './bench.js';
-import { Kept } from './kept-resources.js';
+import { KeptResources } from './kept-resources.js';
 import { currentLoad, describeMachine } from './machine.js';
 import type { Say } from './peers/packages.js';
 import { findPeers, type PeerOptions } from './peers/find-peers.js';
@@ -47,8 +47,8 @@ export async function compare(options: CompareOptions, say: Say): Promise<boolea
     const versions = { etcd: peers.etcd?.version ?? 'absent', zookeeper: peers.zookeeper?.version ?? 'absent' };
     if (resumed !== undefined) requireSamePeers(resumed, versions);
     await using toolbox = await Toolbox.build(peers, beside);
-    await using warm = new Kept<WarmServers>();
-    await using filled = new Kept<Cluster>();
+    await using warm = new KeptResources<WarmServers>();
+    await using filled = new KeptResources<Cluster>();
     const isChosen = (system: SystemName): boolean => options.systems?.includes(productOf(system)) ?? true;
     const systems = toolbox.systems.filter(isChosen);
     const rounds = [...(resumed?.rounds ?? [])];

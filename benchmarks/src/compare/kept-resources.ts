@@ -1,7 +1,7 @@
 import type { SystemName } from './systems/system.js';
 
 /** Holds one resource per system from turn to turn, because it takes long to prepare. */
-export class Kept<T extends AsyncDisposable> implements AsyncDisposable {
+export class KeptResources<T extends AsyncDisposable> implements AsyncDisposable {
   readonly #resources = new Map<SystemName, T>();
 
   /** If `body` fails, the resource may be broken, so the next turn gets a new one. */

@@ -14,7 +14,7 @@ import { Fleet } from '../fleet/fleet.js';
 import { dialerOf } from '../limits/zookeeper-session.js';
 import { builtSdk } from '../locks/built-sdk.js';
 import { Cleanup } from '../locks/cleanup.js';
-import { TurnProbe } from '../event-loop-probe.js';
+import { EventLoopProbe } from '../event-loop-probe.js';
 import { LOAD_SCENES } from './load-scenes.js';
 import type { Run, Scene } from './scene.js';
 import { SESSION_SCENES } from './session-scenes.js';
@@ -37,7 +37,7 @@ type NamedScene = Scene & { readonly name: string };
 interface Stage {
   readonly cluster: ProcessCluster;
   readonly client: Client;
-  readonly probe: TurnProbe;
+  readonly probe: EventLoopProbe;
   readonly bystander: Generator | undefined;
 }
 
@@ -70,7 +70,7 @@ export async function benchTurns(
   print: (line: string) => void,
 ): Promise<void> {
   await using cleanup = new Cleanup();
-  using probe = new TurnProbe();
+  using probe = new EventLoopProbe();
   const serverProgram = await serverOf(cleanup, options.checkout);
   const { createClient } = await builtSdk(cleanup);
   const { servers, runs } = options;

@@ -6,7 +6,7 @@ import { Cluster } from '../compare/systems/cluster.js';
 import { etcdServers } from '../compare/systems/etcd.js';
 import type { ServerKind } from '../compare/systems/system.js';
 import { zklServers } from '../compare/systems/zkl.js';
-import { inTurns, medianRatio } from '../alternating-rounds.js';
+import { inAlternatingRounds, medianRatio } from '../alternating-rounds.js';
 import { median } from '../latencies.js';
 import { Cleanup } from './cleanup.js';
 
@@ -49,7 +49,7 @@ export async function benchLockService(options: LockServiceOptions, print: (line
   }
   print('| locks a second | zkl | etcd, a lease for each lock | ratio | etcd, a lease for each caller | ratio |');
   for (const [name, row] of Object.entries(ROWS)) {
-    const [own = [], ...others] = await inTurns(sides, options.rounds, ([generator, lease]) =>
+    const [own = [], ...others] = await inAlternatingRounds(sides, options.rounds, ([generator, lease]) =>
       rateOf(generator, { ...row, lease }, options.seconds),
     );
     const cells = others.flatMap((rates) => [median(rates).toFixed(0), medianRatio(own, rates).toFixed(2)]);

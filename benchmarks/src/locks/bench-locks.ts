@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { startVersion, withCluster } from '../bench-cluster.js';
-import { inTurns } from '../alternating-rounds.js';
+import { inAlternatingRounds } from '../alternating-rounds.js';
 import { median } from '../latencies.js';
 import { builtSdk } from './built-sdk.js';
 import { Cleanup } from './cleanup.js';
@@ -92,7 +92,7 @@ async function benchClusters(
   }
   if (rows.includes('queue')) {
     const queues = contestants.filter(({ drain }) => drain !== undefined);
-    const timesMs = await inTurns(queues, rounds, ({ drain }) => drain!(WAITERS));
+    const timesMs = await inAlternatingRounds(queues, rounds, ({ drain }) => drain!(WAITERS));
     print(`\nuntil ${WAITERS} waiters have all held one lock, min / median / max`);
     for (const [index, { name }] of queues.entries()) print(`  ${name}: ${spread(timesMs[index]!)}`);
   }
@@ -141,7 +141,7 @@ async function measure(
   seconds: number,
 ): Promise<Column> {
   const sides = contestants.filter(({ canWait }) => canWait || load.sharedLocks === undefined);
-  const figures = await inTurns(sides, rounds, (side) => runLockLoad(side, load, seconds * 1_000));
+  const figures = await inAlternatingRounds(sides, rounds, (side) => runLockLoad(side, load, seconds * 1_000));
   return new Map(sides.map(({ name }, index) => [name, figures[index]!]));
 }
 

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { inTurns } from '../alternating-rounds.js';
+import { inAlternatingRounds } from '../alternating-rounds.js';
 import { median } from '../latencies.js';
 import { INSTANCES, PERMITS, type Contestant } from './contestant.js';
 import { runLockLoad } from './lock-load.js';
@@ -21,7 +21,7 @@ export async function permitTable(
   const rows = sides.map(({ name }) => [name.replace('redlock', 'redis-semaphore')]);
   for (const load of LOADS) {
     const measure = (turns: number, forSeconds: number) =>
-      inTurns(opened, turns, (acquire) => {
+      inAlternatingRounds(opened, turns, (acquire) => {
         const withLock: Contestant['withLock'] = async (_, work, caller) => {
           const held = await acquire(caller % INSTANCES);
           work();

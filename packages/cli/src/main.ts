@@ -10,10 +10,10 @@ import { ACCESS_FILES } from './framework/credentials.js';
 import { ensureInitProcess } from './child-process/init-process.js';
 import { commandTable } from './commands/command-table.js';
 import { Connection } from './framework/context.js';
-import { Interruptions } from './framework/termination-signals.js';
+import { TerminationSignals } from './framework/termination-signals.js';
 import { parseInvocation } from './framework/arguments/parse-invocation.js';
 import { toSettings } from './framework/arguments/resolve-settings.js';
-import { answerRequest } from './completion/handle-request.js';
+import { handleRequest } from './completion/handle-request.js';
 import { COMPLETE_COMMAND } from './completion/scripts.js';
 import { checkArguments } from './input/check-arguments.js';
 import { requireDashes } from './framework/arguments/dropped-dashes.js';
@@ -58,7 +58,7 @@ export async function main(words: readonly string[], environment: Environment): 
     const warning = programAt >= 0 && parsed.args.length > programAt ? ensureInitProcess() : undefined;
     if (warning !== undefined) stderr.write(`${warning}\n`);
     await using connection = new Connection(toSettings(parsed.globals, variables));
-    using interruptions = new Interruptions();
+    using interruptions = new TerminationSignals();
     const { signal } = interruptions;
     const { spec, args, options, globals } = parsed;
     if (spec) {
@@ -102,7 +102,7 @@ export async function openShell(
 /** Answers a Tab in bash, zsh or fish. */
 async function printCompletions(request: readonly string[], { stdout, variables }: Environment): Promise<number> {
   let connection: Connection | undefined;
-  const lines = await answerRequest(request, {
+  const lines = await handleRequest(request, {
     table: commandTable,
     variables,
     connect: async (flags, lineVariables) => {

@@ -1,4 +1,4 @@
-import { pasteable } from '@zkl/server/internal/launch';
+import { rewriteCommandHint } from '@zkl/server/internal/launch';
 import { ClusterError } from './local-cluster/errors.js';
 import { CLUSTER_FOLDER, readClusterFile } from './local-cluster/state/cluster-file.js';
 import { CLUSTER_SIZE_MAX } from './local-cluster/cluster-size.js';
@@ -71,8 +71,8 @@ async function run(signal: AbortSignal): Promise<number> {
     }
     say(formatCluster((await cluster.status()).map(rowOf), style, columnsOf(stdout)));
     say(`endpoints ${cluster.endpoints.join(',')}`);
-    say(pasteable(consoleHint(cluster)));
-    if (started && cluster.configFile !== undefined) say(pasteable(rememberedHint(cluster.configFile)));
+    say(rewriteCommandHint(consoleHint(cluster)));
+    if (started && cluster.configFile !== undefined) say(rewriteCommandHint(rememberedHint(cluster.configFile)));
     if (!stdin.isTTY || !stdout.isTTY) {
       say('serving until SIGTERM or SIGINT');
       await aborted(signal);

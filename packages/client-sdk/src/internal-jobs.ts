@@ -5,4 +5,4 @@
  */
 export { findCycles, withoutStandbys } from './inspect/deadlocks.js';
 export { readJob } from './recipes/schedule/record/job-znodes.js';
-export { statusOf } from './recipes/schedule/admin/job-status.js';
+export { jobStatusOf } from './recipes/schedule/admin/job-status.js';

@@ -6,12 +6,12 @@ export { checkAdapter } from './check-adapter.js';
 export { CLIENT_INTERCEPTOR, type ClientInterceptor } from './client-interceptor.js';
 export type { ClientObserver } from './engine/shared/client-observer.js';
 export { Operation, type ObservedOperation } from './engine/shared/operation.js';
-export { PATIENTLY } from './recipes/internal/ownership/own-znode.js';
-export { REVEAL, type Revealing } from './client/internals.js';
-export { RELEASED } from './recipes/internal/ownership/holding.js';
+export { RECIPE_TIMEOUT_MS } from './recipes/internal/ownership/own-znode.js';
+export { ON_INTERNALS, type OnInternalsOption } from './client/internals.js';
+export { RELEASED_REASON } from './recipes/internal/ownership/holding.js';
 export { failAs } from './recipes/internal/reword-error.js';
 export { handOver, takeOver } from './recipes/internal/handover.js';
-export { INTERNAL_CALL } from './base/call-markers/internal-call.js';
+export { IGNORED_BY_HANDOVERS } from './base/call-markers/internal-call.js';
 export { errorText, loggableError, redactText } from './base/redaction/error-text.js';
 export { programOf } from './base/redaction/redact-commands.js';
 export { Drain } from './engine/work/drain.js';
@@ -32,18 +32,17 @@ export {
   INSTANCES,
   isJobChild,
   readJob,
-  RUNNERS,
+  RUNNERS_ZNODE,
   RUNNERS_DATA,
   SCHEDULES_PATH,
 } from './recipes/schedule/record/job-znodes.js';
 export { isRecipeParent, LAYOUTS } from './recipes/layouts/all-layouts.js';
-export { REWIND } from './recipes/internal/znode-layout.js';
 export type {
   Attribution,
   ChangeContext,
   KeepLatest,
-  Policy,
-  Value,
+  UndoPolicy,
+  ZnodeValue,
   ZnodeChange,
 } from './recipes/internal/znode-layout.js';
 export { IMPLICIT_CONTAINER } from './base/call-markers/implicit-container.js';
@@ -54,13 +53,13 @@ export { isBareContainer } from './recipes/leader-election/znode-layout.js';
 export { listChanges, type ChangeListing, type PastChange } from './inspect/list-changes.js';
 export { listJobs } from './inspect/list-jobs.js';
 export { PREVIEW_COUNT_MAX } from './recipes/schedule/preview.js';
-export { settingsOf } from './recipes/schedule/job-settings.js';
-export { statusOf } from './recipes/schedule/admin/job-status.js';
+export { jobSettingsOf } from './recipes/schedule/job-settings.js';
+export { jobStatusOf } from './recipes/schedule/admin/job-status.js';
 export { conflictNote } from './inspect/conflict-note.js';
 export { acquireOrUndo } from './recipes/internal/acquire-or-undo.js';
 export { Schedules } from './recipes/schedule/admin/schedules.js';
-export { partsOf } from './transport/errors/error-parts.js';
+export { errorPartsOf } from './transport/errors/error-parts.js';
 export { checkArguments, checkSetupArguments, setupProblem } from './base/options/call-arguments.js';
-export { shellWord } from './inspect/shell-quote.js';
+export { shellQuote } from './inspect/shell-quote.js';
 export { majorityOf, witnessOfLeader } from './inspect/problems/quorum.js';
 export { VALUE_BYTES_LIMIT_MAX } from '@zkl/wire';

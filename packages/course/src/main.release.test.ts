@@ -8,13 +8,13 @@ import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ROOT } from '../../../tools/lab/bundle.js';
 import { referenceOf } from './sample-answers.js';
 import { EXERCISES, type Exercise } from './exercises.js';
-import { WorkFolder } from './work-directory.js';
+import { WorkDirectory } from './work-directory.js';
 
 const TIMEOUT = { timeout: 180_000 };
 
-let folder: WorkFolder;
+let folder: WorkDirectory;
 beforeEach(() => {
-  folder = new WorkFolder(mkdtempSync(join(tmpdir(), 'zkl course ')));
+  folder = new WorkDirectory(mkdtempSync(join(tmpdir(), 'zkl course ')));
   return () => rmSync(folder.path, { recursive: true });
 });
 

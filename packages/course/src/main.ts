@@ -5,9 +5,9 @@ import { CLUSTER_SIZE_MAX } from '../../cli/src/local-cluster/cluster-size.js';
 import { GraderBundle, type Verdict } from './check.js';
 import { CUTS } from './source-cuts.js';
 import { EXERCISES, pageOf, type Exercise } from './exercises.js';
-import { runFinale } from './run-student-cluster.js';
+import { runStudentCluster } from './run-student-cluster.js';
 import { BadSolution, type Solution } from './solution.js';
-import { codeToBreak, WorkFolder } from './work-directory.js';
+import { codeToBreak, WorkDirectory } from './work-directory.js';
 
 const COMMAND = 'npm run course --';
 
@@ -22,7 +22,7 @@ function sizeOf(text: string): number {
   throw new InvalidArgumentError(`A cluster has 1 to ${CLUSTER_SIZE_MAX} servers.`);
 }
 
-function list(folder: WorkFolder): void {
+function list(folder: WorkDirectory): void {
   for (const exercise of EXERCISES) {
     const state = folder.stateOf(exercise);
     console.log(`${exercise.number}  ${exercise.title.padEnd(21)}${state.padEnd(13)}${pageOf(exercise)}`);
@@ -32,7 +32,7 @@ function list(folder: WorkFolder): void {
 }
 
 /** Names an unfinished exercise: a started one, the first after this number, or the first. */
-function suggestNext(folder: WorkFolder, after: number): void {
+function suggestNext(folder: WorkDirectory, after: number): void {
   const unfinished = EXERCISES.filter((each) => folder.stateOf(each) !== 'done');
   const started = unfinished.find((each) => folder.read(each) !== undefined);
   const next = started ?? unfinished.find(({ number }) => number > after) ?? unfinished[0];
@@ -40,7 +40,7 @@ function suggestNext(folder: WorkFolder, after: number): void {
   console.log(`Next: ${COMMAND} ${step}`);
 }
 
-async function start(folder: WorkFolder, exercise: Exercise): Promise<void> {
+async function start(folder: WorkDirectory, exercise: Exercise): Promise<void> {
   const { number, title, breakIt } = exercise;
   const where =
     folder.read(exercise) === undefined ? 'where it says YOUR TURN' : 'as you left it (delete it to start over)';
@@ -79,7 +79,7 @@ async function checkLink(exercise: Exercise, link: string): Promise<boolean> {
   return objection === undefined;
 }
 
-async function reportVerdicts(folder: WorkFolder, solution: Solution): Promise<boolean> {
+async function reportVerdicts(folder: WorkDirectory, solution: Solution): Promise<boolean> {
   const { exercise } = solution;
   const [bundle, ownLab] = await Promise.all([
     GraderBundle.of([solution]),
@@ -99,7 +99,7 @@ async function reportVerdicts(folder: WorkFolder, solution: Solution): Promise<b
   return true;
 }
 
-async function grade(folder: WorkFolder, solution: Solution): Promise<boolean> {
+async function grade(folder: WorkDirectory, solution: Solution): Promise<boolean> {
   const hasPassed = await reportVerdicts(folder, solution).catch((error: unknown) => {
     if (!(error instanceof BadSolution)) throw error;
     report({ claim: 'your file can run', objection: { message: error.message } });
@@ -109,7 +109,7 @@ async function grade(folder: WorkFolder, solution: Solution): Promise<boolean> {
   return hasPassed;
 }
 
-async function checkOne(folder: WorkFolder, exercise: Exercise): Promise<boolean> {
+async function checkOne(folder: WorkDirectory, exercise: Exercise): Promise<boolean> {
   const solution = folder.read(exercise);
   if (solution === undefined)
     throw new Error(`There is no ${folder.fileOf(exercise)} yet. Start with: ${COMMAND} start ${exercise.number}`);
@@ -118,7 +118,7 @@ async function checkOne(folder: WorkFolder, exercise: Exercise): Promise<boolean
   return hasPassed;
 }
 
-async function checkAll(folder: WorkFolder): Promise<boolean> {
+async function checkAll(folder: WorkDirectory): Promise<boolean> {
   if (!existsSync(folder.path))
     throw new Error(`There is no directory ${folder.path}. Check --folder, or start with: ${COMMAND} start 1`);
   let passed = 0;
@@ -132,7 +132,7 @@ async function checkAll(folder: WorkFolder): Promise<boolean> {
   return passed === EXERCISES.length;
 }
 
-function check(folder: WorkFolder, exercise?: Exercise, link?: string): Promise<boolean> {
+function check(folder: WorkDirectory, exercise?: Exercise, link?: string): Promise<boolean> {
   if (exercise === undefined) return checkAll(folder);
   return link === undefined ? checkOne(folder, exercise) : checkLink(exercise, link);
 }
@@ -143,7 +143,7 @@ const program = new Command(COMMAND)
   .addHelpText('after', '\nStart with docs/course/README.md.')
   .helpCommand(true)
   .showHelpAfterError();
-const workFolder = (): WorkFolder => new WorkFolder(program.opts<{ folder: string }>().folder);
+const workFolder = (): WorkDirectory => new WorkDirectory(program.opts<{ folder: string }>().folder);
 
 program.action(() => list(workFolder()));
 program
@@ -166,7 +166,7 @@ program
   .option('--demo', 'instead of the shell, kill the leader under load and check every step', false)
   .action(({ size, demo }: { size: number; demo: boolean }) => {
     if (demo && size < 3) throw new Error('The demo kills a server, so it needs --size 3 or more.');
-    return runFinale(workFolder(), size, demo);
+    return runStudentCluster(workFolder(), size, demo);
   });
 
 await program.parseAsync().catch((error: Error) => {

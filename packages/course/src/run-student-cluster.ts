@@ -6,10 +6,10 @@ import type * as Demo from '../../cli/src/demo/run-demo.js';
 import { EXERCISES } from './exercises.js';
 import type { Solution } from './solution.js';
 import { buildWith } from './splice-student-code.js';
-import type { WorkFolder } from './work-directory.js';
+import type { WorkDirectory } from './work-directory.js';
 
 /** Unfinished exercises run too, because their failures show what a rule is for. */
-export async function runFinale(folder: WorkFolder, size: number, isDemo: boolean): Promise<void> {
+export async function runStudentCluster(folder: WorkDirectory, size: number, isDemo: boolean): Promise<void> {
   const solutions: Solution[] = [];
   for (const exercise of EXERCISES.filter(({ runsOnlyIn }) => runsOnlyIn !== 'lab')) {
     const solution = folder.read(exercise);

@@ -13,7 +13,7 @@ import { buildWith } from './splice-student-code.js';
 const LAST_CHECK = '.last-check';
 
 /** A student's directory, with a subdirectory for each exercise. */
-export class WorkFolder {
+export class WorkDirectory {
   readonly path: string;
 
   constructor(path: string) {

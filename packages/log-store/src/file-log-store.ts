@@ -32,13 +32,13 @@ import { entriesAfter, type LogEntry } from './log/entries-after.js';
 import { EntryAppender } from './log/entry-appender.js';
 import { hasForeignRecord } from './log/record.js';
 import { DamageMarker } from './directory/damage-marker.js';
-import { EntryCache } from './log/block-cache.js';
+import { BlockCache } from './log/block-cache.js';
 import { EpochMarks } from './log/epoch-marks.js';
 import { diskError, invariant, isDiskFull, isStoreFailure, LogStoreError, refuse } from './base/errors.js';
 import { DirectoryFormat } from './directory/directory-format.js';
 import { FORMAT_OF_MEMBERS } from './base/format.js';
 import { HardStateFile } from './directory/hard-state-file.js';
-import { LogMap } from './log/log-index.js';
+import { LogIndex } from './log/log-index.js';
 import { readFromDisk, type ReadAhead } from './log/log-reader.js';
 import { LogWriter, type WritePlan } from './log/log-writer.js';
 import { Mutex } from './base/mutex.js';
@@ -52,7 +52,7 @@ import type { SegmentFile } from './log/segment-file.js';
 import { finishSettingAside } from './directory/set-aside.js';
 import { openSnapshotFile } from './snapshot/snapshot-file.js';
 import { SnapshotStore } from './snapshot/snapshot-store.js';
-import { SnapshotWrites } from './snapshot/unfinished-snapshots.js';
+import { UnfinishedSnapshots } from './snapshot/unfinished-snapshots.js';
 import { type DirectoryScan, scanDirectory } from './directory/directory-scan.js';
 
 type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
@@ -88,16 +88,16 @@ interface Parts {
 export class FileLogStore implements LogStore {
   readonly storesMemberLists: boolean = true;
   readonly #settings: StoreSettings;
-  readonly #map: LogMap;
-  readonly #cache: EntryCache;
+  readonly #map: LogIndex;
+  readonly #cache: BlockCache;
   readonly #marks = new EpochMarks();
   readonly #notes: Notes;
   readonly #format: DirectoryFormat;
   /** Serializes the operations that rename or remove files. */
-  readonly #files = new Mutex();
+  readonly #fileMutex = new Mutex();
   /** The segments that contain log data, oldest first. The last is the one being appended to. */
   #segments: SegmentFile[] = [];
-  readonly #snapshotWrites = new SnapshotWrites();
+  readonly #snapshotWrites = new UnfinishedSnapshots();
   #nudging: Disposable | undefined;
   #parts: Parts | undefined;
   /** Set once a store on a real disk is open. */
@@ -123,8 +123,8 @@ export class FileLogStore implements LogStore {
 
   constructor(options: FileLogStoreOptions) {
     this.#settings = settingsOf(options);
-    this.#map = new LogMap(this.#settings.indexEveryBytes);
-    this.#cache = new EntryCache(this.#settings.cacheBytes);
+    this.#map = new LogIndex(this.#settings.indexEveryBytes);
+    this.#cache = new BlockCache(this.#settings.cacheBytes);
     this.#notes = new Notes(this.#settings.disk, this.#settings.folder);
     this.#format = new DirectoryFormat(this.#settings.disk, this.#settings.folder, this.#notes);
   }
@@ -154,11 +154,11 @@ export class FileLogStore implements LogStore {
     const writer = await LogWriter.start(this.#settings, recovery);
     const hardState = await HardStateFile.open(disk, directory, recovery.hardState);
     const snapshots = new SnapshotStore(disk, directory, random, scan.snapshots);
-    const damage = new DamageMarker(disk, directory, this.#files, recovery.damage !== undefined);
+    const damage = new DamageMarker(disk, directory, this.#fileMutex, recovery.damage !== undefined);
     this.#parts = { writer, hardState, snapshots, damage };
     this.#segments = recovery.segments.filter((segment) => segment !== writer.active);
     this.#segments.push(writer.active);
-    await this.#settle(this.#parts, recovery, scan.salvaged);
+    await this.#finishRecovery(this.#parts, recovery, scan.salvaged);
     for (const notice of recovery.notices) onNotice(notice);
     const unreadable = await this.#notes.open();
     if (unreadable !== undefined) onNotice(unreadable);
@@ -172,7 +172,7 @@ export class FileLogStore implements LogStore {
    * broken frame, resets the log end that the hard state records if it is invalid, and removes
    * obsolete files.
    */
-  async #settle({ writer, hardState }: Parts, recovery: Recovery, salvaged: readonly Block[]): Promise<void> {
+  async #finishRecovery({ writer, hardState }: Parts, recovery: Recovery, salvaged: readonly Block[]): Promise<void> {
     const { disk, folder: directory } = this.#settings;
     if (salvaged.length > 0) await this.#append(writer, await writer.plan(salvaged, undefined));
     if (recovery.isLogEndInvalid) await hardState.write(recovery.hardState, writer.position);
@@ -206,12 +206,12 @@ export class FileLogStore implements LogStore {
    *   are waiting: nothing was appended. After DISK_FAILED, that is unknown.
    */
   async append(entries: readonly Uint8Array[]): Promise<Zxid> {
-    this.#running();
+    this.#requireOpen();
     return this.#appender.append(entries);
   }
 
   #endForAppend(): Zxid {
-    const { hardState, snapshots } = this.#undamaged();
+    const { hardState, snapshots } = this.#requireUndamaged();
     const { last } = this.#map;
     if (hardState.acceptedEpoch > 0) refuse("append() would make a replica's log diverge, so use its node's propose()");
     if (isAfter(snapshots.newest, last) || isAfter(this.#saving, last)) {
@@ -227,11 +227,11 @@ export class FileLogStore implements LogStore {
    * @throws LogStoreError LOG_DAMAGED, or ARGUMENT_INVALID if some of them were purged.
    */
   async *entries(after?: Zxid): AsyncGenerator<LogEntry, void> {
-    const { snapshots } = this.#undamaged();
+    const { snapshots } = this.#requireUndamaged();
     yield* entriesAfter(this, copyZxid(after ?? snapshots.newest?.zxid ?? ZXID_ZERO, 'after'));
   }
 
-  #undamaged(): Parts {
+  #requireUndamaged(): Parts {
     invariant(this.#parts !== undefined, 'open() must be called first');
     if (!this.#parts.damage.isNoted) return this.#parts;
     throw new LogStoreError(
@@ -241,7 +241,7 @@ export class FileLogStore implements LogStore {
   }
 
   async write(write: LogWrite): Promise<void> {
-    this.#running();
+    this.#requireOpen();
     refuse(writeFault(write));
     const { blocks, truncateTo, hardState, repaired } = write;
     const isShared = this.#settings.reuseBuffers && !blocks.some(hasForeignRecord);
@@ -270,7 +270,7 @@ export class FileLogStore implements LogStore {
       if (hasMembers && this.format < FORMAT_OF_MEMBERS) await this.raiseFormat(FORMAT_OF_MEMBERS);
       let plan = this.#plan(parts.writer, write.blocks, truncateTo);
       if (plan instanceof Promise) plan = await plan;
-      await this.#fatal('writing the log', () => this.#commit(parts, plan, write, truncateTo));
+      await this.#runOrFailStore('writing the log', () => this.#commit(parts, plan, write, truncateTo));
       if (write.blocks.length > 0) this.#settings.onSynced(this.pendingWriteMs);
     } finally {
       this.#isWriting = false;
@@ -281,9 +281,9 @@ export class FileLogStore implements LogStore {
   /** Reserves space for the write, so that a full disk is detected before anything is written. */
   #plan(writer: LogWriter, blocks: readonly Block[], truncateTo: Zxid | undefined): WritePlan | Promise<WritePlan> {
     const noted = (error: unknown): never => {
-      const typed = diskError('allocating space for the log', error);
-      if (!isDiskFull(typed)) this.#failure ??= typed;
-      throw typed;
+      const rethrowAsDiskError = diskError('allocating space for the log', error);
+      if (!isDiskFull(rethrowAsDiskError)) this.#failure ??= rethrowAsDiskError;
+      throw rethrowAsDiskError;
     };
     try {
       const plan = writer.plan(blocks, truncateTo);
@@ -299,7 +299,7 @@ export class FileLogStore implements LogStore {
       // The truncation is already durable in the log. A crash before the snapshots beyond it are
       // removed is harmless, because recovery sees that they predate the truncation.
       if (this.#saving !== undefined && compareZxid(this.#saving.zxid, truncateTo) > 0) this.#saving.overtaken = true;
-      await this.#files.run(() => parts.snapshots.removeWhere((info) => compareZxid(info.zxid, truncateTo) > 0));
+      await this.#fileMutex.run(() => parts.snapshots.removeWhere((info) => compareZxid(info.zxid, truncateTo) > 0));
     }
     if (write.hardState !== undefined) await parts.hardState.write(write.hardState, parts.writer.position);
     if (write.repaired === true) await parts.damage.forget();
@@ -331,18 +331,20 @@ export class FileLogStore implements LogStore {
   async #checkTruncation({ snapshots }: Parts, to: Zxid): Promise<Zxid | undefined> {
     if (sameZxid(to, this.#map.last) && !isAfter(snapshots.newest, to)) return undefined;
     // A purge that has already started may remove the snapshot that this truncation needs.
-    if (isAfter(this.#saving, to)) await this.#files.run(() => Promise.resolve());
+    if (isAfter(this.#saving, to)) await this.#fileMutex.run(() => Promise.resolve());
     refuse(truncationFault(to, await this.read(to, 1), this.#map.base, snapshots.all));
     return to;
   }
 
   async noteDamage(reason: string): Promise<void> {
-    await this.#failOnDiskError(this.#running().damage.note(reason).catch(typed('recording that the data is damaged')));
+    await this.#failOnDiskError(
+      this.#requireOpen().damage.note(reason).catch(rethrowAsDiskError('recording that the data is damaged')),
+    );
   }
 
   async setAside(reason: string, damage?: string): Promise<void> {
     await this.#failOnDiskError(
-      this.#running().damage.setAside(reason, damage).catch(typed('marking the data to be set aside')),
+      this.#requireOpen().damage.setAside(reason, damage).catch(rethrowAsDiskError('marking the data to be set aside')),
     );
   }
 
@@ -387,11 +389,11 @@ export class FileLogStore implements LogStore {
    * while another one is being saved.
    */
   async saveSnapshot(upTo: Zxid, chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): Promise<void> {
-    await this.#snapshotWrites.run(this.#own(chunks), overtaken, (own) => this.#save(upTo, own));
+    await this.#snapshotWrites.run(this.#checkAndCopy(chunks), overtaken, (own) => this.#save(upTo, own));
   }
 
   async #save(upTo: Zxid, chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    const { snapshots, writer } = this.#running();
+    const { snapshots, writer } = this.#requireOpen();
     if (this.#saving !== undefined) {
       const message = 'Nothing was saved: only one snapshot may be saved at a time. Await the earlier call first.';
       throw new LogStoreError('STORE_BUSY', message);
@@ -413,15 +415,15 @@ export class FileLogStore implements LogStore {
       const pending = await this.#failOnDiskError(
         snapshots.write(zxid, checked, check, () => Promise.resolve({ origin, position })),
       );
-      await this.#files.run(async () => {
+      await this.#fileMutex.run(async () => {
         saving.overtaken ||= this.#closed;
         if (saving.overtaken) return snapshots.discard(pending);
-        const refusal = await this.#fatal('renaming a finished snapshot', () => snapshots.tryPublish(pending));
+        const refusal = await this.#runOrFailStore('renaming a finished snapshot', () => snapshots.tryPublish(pending));
         if (refusal !== undefined) throw refusal;
         // A truncation during the rename could not see this snapshot yet, so remove it here. One
         // that is still under way may need the older snapshots, so the next save purges instead.
         if (saving.overtaken) await snapshots.removeWhere((info) => info === pending.info);
-        else if (!this.#isTruncating) await this.#fatal('purging the log', () => this.#purge(snapshots));
+        else if (!this.#isTruncating) await this.#runOrFailStore('purging the log', () => this.#purge(snapshots));
       });
       if (saving.overtaken) throw overtaken();
     } finally {
@@ -429,7 +431,7 @@ export class FileLogStore implements LogStore {
     }
   }
 
-  #own(chunks: Chunks): AsyncIterable<Uint8Array> {
+  #checkAndCopy(chunks: Chunks): AsyncIterable<Uint8Array> {
     return checkedChunks(this.#settings.reuseBuffers ? chunks : copyChunkArray(chunks), refuse);
   }
 
@@ -460,27 +462,27 @@ export class FileLogStore implements LogStore {
   }
 
   async openSnapshot(): Promise<SnapshotReader | undefined> {
-    const { snapshots } = this.#running();
+    const { snapshots } = this.#requireOpen();
     const { disk, reuseBuffers } = this.#settings;
     if (snapshots.newest === undefined) return undefined;
     // Take the file lock, so that a concurrent purge cannot remove the snapshot while it is being
     // opened.
-    return this.#files.run(
+    return this.#fileMutex.run(
       async () => snapshots.newest && (await openSnapshotFile(disk, snapshots.newest, reuseBuffers)),
     );
   }
 
   async installSnapshot(upTo: Zxid, chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    await this.#snapshotWrites.run(this.#own(chunks), closed, (own) => this.#install(upTo, own));
+    await this.#snapshotWrites.run(this.#checkAndCopy(chunks), closed, (own) => this.#install(upTo, own));
   }
 
   async #install(upTo: Zxid, chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    const parts = this.#running();
+    const parts = this.#requireOpen();
     const zxid = copyZxid(upTo);
     let fresh: SegmentFile | undefined;
     let isHeld = false;
     const end = async (): Promise<{ origin: 'installed'; position: { sequence: number; offset: number } }> => {
-      this.#running();
+      this.#requireOpen();
       invariant(!this.#isWriting, 'a snapshot must not be installed during a write');
       this.#isWriting = true;
       isHeld = true;
@@ -488,16 +490,18 @@ export class FileLogStore implements LogStore {
       return { origin: 'installed', position: { sequence: fresh.id.sequence, offset: 0 } };
     };
     try {
-      const pending = await this.#failOnDiskError(parts.snapshots.write(zxid, chunks, () => void this.#running(), end));
+      const pending = await this.#failOnDiskError(
+        parts.snapshots.write(zxid, chunks, () => void this.#requireOpen(), end),
+      );
       try {
         if ((await parts.snapshots.verify(pending)) !== undefined) await this.raiseFormat(FORMAT_OF_MEMBERS);
-        this.#running();
+        this.#requireOpen();
       } catch (error) {
         await parts.snapshots.discard(pending);
         throw error;
       }
-      await this.#files.run(() =>
-        this.#fatal('installing a snapshot', () => this.#replaceBy(parts, pending, fresh as SegmentFile)),
+      await this.#fileMutex.run(() =>
+        this.#runOrFailStore('installing a snapshot', () => this.#replaceBy(parts, pending, fresh as SegmentFile)),
       );
     } finally {
       if (isHeld) this.#isWriting = false;
@@ -535,7 +539,7 @@ export class FileLogStore implements LogStore {
   async findMissingFiles(): Promise<string | undefined> {
     const fingerprint = this.#fingerprint;
     if (fingerprint === undefined) return undefined;
-    return this.#files.run(async () => {
+    return this.#fileMutex.run(async () => {
       if (this.#closed) return undefined;
       const paths = [...this.#segments, ...this.#parts!.snapshots.all].map(({ path }) => path);
       return describeMissingFiles(this.#settings.folder, fingerprint, paths);
@@ -563,11 +567,11 @@ export class FileLogStore implements LogStore {
    * concurrently is published only after this update.
    */
   async note(changes: Readonly<Record<string, string | undefined>>): Promise<void> {
-    this.#running();
+    this.#requireOpen();
     const copy = { ...changes };
-    const noted = this.#files.run(() => this.#notes.change(copy));
+    const noted = this.#fileMutex.run(() => this.#notes.change(copy));
     // If the disk is full, the entries are unchanged and the store stays usable.
-    await this.#failOnDiskError(noted.catch(typed('saving the cluster metadata')));
+    await this.#failOnDiskError(noted.catch(rethrowAsDiskError('saving the cluster metadata')));
   }
 
   get format(): number {
@@ -579,10 +583,10 @@ export class FileLogStore implements LogStore {
    * may be retried.
    */
   raiseFormat(format: number): Promise<void> {
-    this.#running();
-    return this.#files.run(() =>
+    this.#requireOpen();
+    return this.#fileMutex.run(() =>
       this.#failOnDiskError(
-        this.#format.raise(format).catch(typed('updating the format version of the data directory')),
+        this.#format.raise(format).catch(rethrowAsDiskError('updating the format version of the data directory')),
       ),
     );
   }
@@ -613,7 +617,7 @@ export class FileLogStore implements LogStore {
   async #close(): Promise<void> {
     try {
       await Promise.allSettled([this.#opening, this.#appender.idle, this.#written, this.#snapshotWrites.abandon()]);
-      await this.#files.run(() => Promise.resolve());
+      await this.#fileMutex.run(() => Promise.resolve());
       await this.#parts?.writer.close();
       await this.#parts?.hardState.close();
     } finally {
@@ -622,7 +626,7 @@ export class FileLogStore implements LogStore {
     }
   }
 
-  #running(): Parts {
+  #requireOpen(): Parts {
     if (this.#closed) throw closed();
     return this.#writable();
   }
@@ -636,13 +640,15 @@ export class FileLogStore implements LogStore {
   /**
    * Runs an operation that must not fail halfway. If it does, the store rejects all later writes.
    */
-  async #fatal<T>(doing: string, work: () => Promise<T>): Promise<T> {
+  async #runOrFailStore<T>(doing: string, work: () => Promise<T>): Promise<T> {
     try {
       return await work();
     } catch (error) {
-      const typed = diskError(doing, error);
+      const rethrowAsDiskError = diskError(doing, error);
       const half = `The disk ran out of space partway through ${doing}: free some space, then start the server again.`;
-      this.#failure ??= isDiskFull(typed) ? new LogStoreError('DISK_FAILED', half, { cause: error }) : typed;
+      this.#failure ??= isDiskFull(rethrowAsDiskError)
+        ? new LogStoreError('DISK_FAILED', half, { cause: error })
+        : rethrowAsDiskError;
       throw this.#failure;
     }
   }
@@ -668,7 +674,7 @@ function isAfter(snapshot: { readonly zxid: Zxid } | undefined, zxid: Zxid): boo
   return snapshot !== undefined && compareZxid(snapshot.zxid, zxid) > 0;
 }
 
-function typed(doing: string): (error: unknown) => never {
+function rethrowAsDiskError(doing: string): (error: unknown) => never {
   return (error) => {
     throw diskError(doing, error);
   };

@@ -4,7 +4,7 @@ import type { Disk } from './disk/disk.js';
 import { diskError, LogStoreError } from './base/errors.js';
 import type { HardStateRecord } from './directory/hard-state-file.js';
 import { type FolderIdentity, readIdentity } from './directory/identity.js';
-import { LogMap } from './log/log-index.js';
+import { LogIndex } from './log/log-index.js';
 import type { ScannedSegment } from './log/log-scan.js';
 import { nodeDisk } from './disk/node-disk.js';
 import type { LogPosition } from './log/segment-file.js';
@@ -108,7 +108,7 @@ export async function inspectFolder(directory: string, options: InspectOptions =
 }
 
 async function inspect(disk: Disk, directory: string, options: InspectOptions): Promise<FolderInspection> {
-  const map = new LogMap(Number.POSITIVE_INFINITY);
+  const map = new LogIndex(Number.POSITIVE_INFINITY);
   const ignore = (): void => undefined;
   const identity = await identityOf(disk, directory);
   const { onBlock = ignore, onTruncate = ignore } = options;

@@ -1,7 +1,7 @@
 /** Finds the jobs of an application, and refuses those that cannot run as they are written. */
 import { Logger } from '@nestjs/common';
 import type { ScheduleOptions } from '@zkl/client-sdk';
-import { settingsOf } from '@zkl/client-sdk/internal';
+import { jobSettingsOf } from '@zkl/client-sdk/internal';
 import type { Decorated, Providers } from './providers.js';
 import { ONLY_ONE, SCHEDULES, type JobDefinition } from './scheduled.js';
 import type { AnyMethod } from './wrap-method.js';
@@ -50,7 +50,7 @@ function jobsOf(source: Decorated<JobDefinition[]>): Job[] {
 function refuseSharedNames(jobs: readonly Job[]): void {
   const byPath = new Map<string, Job>();
   for (const job of jobs) {
-    const { path } = settingsOf(job.name, job.options, job.fn, '');
+    const { path } = jobSettingsOf(job.name, job.options, job.fn, '');
     const first = byPath.get(path);
     byPath.set(path, job);
     if (first === undefined) continue;

@@ -7,7 +7,7 @@ import {
   Drain,
   drainOf,
   hasEnded,
-  RELEASED,
+  RELEASED_REASON,
   withSignal,
   Work,
 } from '@zkl/client-sdk/internal';
@@ -122,7 +122,7 @@ export class LockedCalls implements OnApplicationShutdown {
  * context of the call before, a method that schedules its own next call would keep all of them.
  */
 function forget(lock: Lock): void {
-  lock.held = { token: lock.held.token, signal: AbortSignal.abort(RELEASED) };
+  lock.held = { token: lock.held.token, signal: AbortSignal.abort(RELEASED_REASON) };
   lock.isLost = IS_LOST;
 }
 

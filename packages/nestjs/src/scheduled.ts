@@ -1,6 +1,6 @@
 import 'reflect-metadata';
 import type { ScheduledRun, ScheduleOptions } from '@zkl/client-sdk';
-import { checkSetupArguments, settingsOf } from '@zkl/client-sdk/internal';
+import { checkSetupArguments, jobSettingsOf } from '@zkl/client-sdk/internal';
 
 /** The metadata key under which {@link Scheduled} stores a method's jobs. */
 export const SCHEDULES = 'zkl:schedules';
@@ -66,7 +66,7 @@ export function Scheduled(
       throw new TypeError(`@Scheduled needs an instance method, and ${String(key)} is none`);
     const { name = called, disabled: _, ...rest } = options;
     // Validate now, so that the stack of an error points at the decorator.
-    settingsOf(name, { ...rest, cron }, method, '');
+    jobSettingsOf(name, { ...rest, cron }, method, '');
     const others = (Reflect.getMetadata(SCHEDULES, method) ?? []) as JobDefinition[];
     Reflect.defineMetadata(SCHEDULES, [...others, { ...options, cron }], method);
   };

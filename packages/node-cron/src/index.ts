@@ -18,8 +18,8 @@ import {
   checkAdapter,
   checkSetupArguments,
   drainOf,
-  REVEAL,
-  type Revealing,
+  ON_INTERNALS,
+  type OnInternalsOption,
 } from '@zkl/client-sdk/internal';
 import manifest from '../package.json' with { type: 'json' };
 
@@ -36,7 +36,7 @@ export interface CoordinatorOptions {
 
 /** How long a claim is kept, which is the tolerated clock skew between machines. */
 const KEEP_MS = 3_600_000;
-const UNLESS_CLOSING: Revealing = { [REVEAL]: ({ drain }) => drain.closing.throwIfAborted() };
+const UNLESS_CLOSING: OnInternalsOption = { [ON_INTERNALS]: ({ drain }) => drain.closing.throwIfAborted() };
 
 /**
  * Creates a run coordinator for node-cron 4.4.1 or later.

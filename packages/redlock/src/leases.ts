@@ -20,7 +20,7 @@ import {
   drainOf,
   failAs,
   handOver,
-  INTERNAL_CALL,
+  IGNORED_BY_HANDOVERS,
   outsideTasks,
   takeOver,
   type Work,
@@ -308,7 +308,7 @@ export class Leases {
     }
     using limit = joinSignals([stop], Math.min(overMs, TIMEOUT_MS_MAX));
     for await (const _ of this.#client.watch(path, {
-      ...INTERNAL_CALL,
+      ...IGNORED_BY_HANDOVERS,
       types: ['deleted'],
       from: node.zxid,
       signal: limit.signal,

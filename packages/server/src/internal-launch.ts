@@ -7,6 +7,6 @@ export {
   dropsDashes,
   isOutsideProject,
   mayBePowerShell,
-  pasteable,
-  pasteableForScripts,
+  rewriteCommandHint,
+  rewriteScriptHint,
 } from './base/command-line/command-hints.js';

@@ -1,7 +1,7 @@
 import { encodeCommand, nameHash } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
 import { ColumnStore } from './store/column-store.js';
-import { Lookahead, LOOKAHEAD_WRITES } from './prefetch.js';
+import { Prefetcher, LOOKAHEAD_WRITES } from './prefetch.js';
 import { blockOf, bytesOf } from './testing/blocks.js';
 
 const SEED = 7;
@@ -14,7 +14,7 @@ function setUp(znodesMin: number): { look: (payload: Uint8Array, count: number) 
   const store = ColumnStore.withRoot(SEED);
   const name = { bytes: NAME, start: 0, end: 4, hash: nameHash(NAME, 0, 4, SEED) };
   store.insert(store.root, name, NAME, 0, -1, { epoch: 1, counter: 1, timeLow: 0, timeHigh: 0 });
-  const lookahead = new Lookahead(store, SEED, znodesMin);
+  const lookahead = new Prefetcher(store, SEED, znodesMin);
   return {
     look: (payload, count) => {
       lookahead.look(payload, 0, count);

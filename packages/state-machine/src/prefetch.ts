@@ -20,7 +20,7 @@ const WRITES_MIN = 4;
  * record. In a large tree each is a cache miss, which is a third of the cost of a write. Doing
  * these reads for many writes together lets the CPU overlap the misses.
  */
-export class Lookahead {
+export class Prefetcher {
   /**
    * A value derived from the prefetched memory, so that the JIT compiler cannot remove the reads.
    */

@@ -1,5 +1,5 @@
 import { AsyncResource } from 'node:async_hooks';
-import { Gate } from './network-gate.js';
+import { NetworkGate } from './network-gate.js';
 import { MemorySocket } from './memory-socket.js';
 
 /** The owner of one end of a connection: a server id, or 0 or less for a client. */
@@ -23,7 +23,7 @@ interface Listener {
  */
 export class MemoryNetwork {
   readonly #listeners = new Map<string, Listener>();
-  readonly #gates = new Map<string, Gate>();
+  readonly #gates = new Map<string, NetworkGate>();
   readonly #sockets = new Map<Party, Set<MemorySocket>>();
   /** The owner of each address, which is remembered after the owner stops listening. */
   readonly #parties = new Map<string, Party>();
@@ -71,11 +71,11 @@ export class MemoryNetwork {
   }
 
   /** The gate for traffic from one party to another. */
-  gate(from: Party, to: Party): Gate {
+  gate(from: Party, to: Party): NetworkGate {
     const key = `${from} ${to}`;
     let gate = this.#gates.get(key);
     if (gate === undefined) {
-      this.#gates.set(key, (gate = new Gate(this.#scope)));
+      this.#gates.set(key, (gate = new NetworkGate(this.#scope)));
       gate.delay(this.#delayOf(from, to));
       if (this.#isClosed(from, to)) gate.close();
     }
@@ -157,7 +157,7 @@ export class MemoryNetwork {
     }
   }
 
-  #accept(socket: MemorySocket, address: string, back: Gate): void {
+  #accept(socket: MemorySocket, address: string, back: NetworkGate): void {
     if (socket.destroyed) return;
     const listener = this.#listeners.get(address);
     if (listener === undefined) {

@@ -1,6 +1,6 @@
 import { AsyncResource } from 'node:async_hooks';
 import { Duplex } from 'node:stream';
-import type { Gate } from './network-gate.js';
+import type { NetworkGate } from './network-gate.js';
 
 /** The local and remote addresses of a socket. */
 export interface SocketEnds {
@@ -26,7 +26,7 @@ export class MemorySocket extends Duplex {
   bytesWritten = 0;
   /** True until the other end has accepted the connection. Writes are queued meanwhile. */
   connecting: boolean;
-  readonly #out: Gate;
+  readonly #out: NetworkGate;
   /** As with a real socket, events run in the async context of the code that created it. */
   readonly #scope = new AsyncResource('zkl.socket');
   #other: MemorySocket | undefined;
@@ -36,7 +36,7 @@ export class MemorySocket extends Duplex {
   #closesAtEnd = false;
 
   /** @param out - The gate that this end's writes pass through. */
-  constructor(ends: SocketEnds, out: Gate, connecting: boolean) {
+  constructor(ends: SocketEnds, out: NetworkGate, connecting: boolean) {
     super({ allowHalfOpen: false });
     this.localAddress = ends.localAddress;
     this.localPort = ends.localPort;

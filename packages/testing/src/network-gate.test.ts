@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { Gate } from './network-gate.js';
+import { NetworkGate } from './network-gate.js';
 
 it.each([Number.POSITIVE_INFINITY, 2 ** 31])('lets nothing pass that is delayed by %s ms', async (delayMs) => {
-  const slow = new Gate();
-  const quick = new Gate();
+  const slow = new NetworkGate();
+  const quick = new NetworkGate();
   const passed: string[] = [];
   slow.delay(delayMs);
   slow.pass(() => passed.push('slow'));

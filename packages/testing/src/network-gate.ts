@@ -16,7 +16,7 @@ export const TIMER_MS_MAX: number = 2 ** 31 - 1;
  * One direction of the network path between two parties. While the gate is closed it holds
  * deliveries back, and it releases them in order when it opens again.
  */
-export class Gate {
+export class NetworkGate {
   #open = true;
   #delayMs = 0;
   #lastDueMs = 0;

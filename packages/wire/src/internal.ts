@@ -1,7 +1,7 @@
 // Shared by zkl's own packages. Any release may change these exports.
 export { COMMAND_KINDS, KINDS_BY_NUMBER, levelToApply, type KindName } from './commands/command-kinds.js';
 export { callGuarded } from './options/call-guarded.js';
-export { LOGGERS_HINT, toLogWriter, type LogWriter } from './options/logger-adapter.js';
+export { LOGGERS_HINT, toLoggerAdapter, type LoggerAdapter } from './options/logger-adapter.js';
 export {
   formatEntryName,
   lockEntryOf,
@@ -28,4 +28,4 @@ export { KIND_KEEPS_QUOTAS, KIND_PUT_WITH_TTL } from './commands/command-layout.
 export { SERVER_REMOVED } from './error-codes.js';
 export { misplacedArgument } from './options/misplaced-argument.js';
 export { mayHoldSecret } from './options/may-hold-secret.js';
-export { pathMistake } from './options/path-hint.js';
+export { pathHint } from './options/path-hint.js';

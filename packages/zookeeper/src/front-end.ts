@@ -1,6 +1,6 @@
 import { ByteWriter } from '@zkl/wire';
 import { Connection } from './connection/connection.js';
-import { Overtakes } from './connection/overtake-limit.js';
+import { OvertakeLimit } from './connection/overtake-limit.js';
 import type { SharedState } from './connection/shared-state.js';
 import { wordResponse, WORDS, type Word } from './four-letter-words.js';
 import type { ClientSocket, Host } from './host-interface.js';
@@ -37,7 +37,7 @@ export class FrontEnd<Socket extends ClientSocket = ClientSocket> {
       counters: new Counters(),
       log: new ThrottledLog(host.logger, host.runtime),
       watches: new WatchTable(host, limits, () => this.#onHistoryGap()),
-      overtakes: new Overtakes(host.runtime, limits.overtakesMax),
+      overtakes: new OvertakeLimit(host.runtime, limits.overtakesMax),
       operations: new ByteWriter(65_536),
       onClosed: (socket) => {
         this.#connections.delete(socket);

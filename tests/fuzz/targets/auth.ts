@@ -15,7 +15,7 @@ import { identify } from '../../../packages/server/src/security/auth/identify-ca
 import { parseKeySet } from '../../../packages/server/src/security/auth/key-set.js';
 import { missingRightForCommand } from '../../../packages/server/src/security/auth/missing-rights.js';
 import { parsePolicy } from '../../../packages/server/src/security/auth/parse-policy.js';
-import { SignedTokens } from '../../../packages/server/src/security/auth/jwt-verifier.js';
+import { JwtVerifier } from '../../../packages/server/src/security/auth/jwt-verifier.js';
 import { bearerOf, looksSigned, readToken } from '../../../packages/server/src/security/auth/bearer-tokens.js';
 import { formatLease, parseLease, secretOf } from '../../../packages/server/src/coordination/lock-service/lease.js';
 import { bytesOfText, codeOf, must, textOf, type FuzzTarget } from '../engine/target.js';
@@ -45,7 +45,7 @@ const CLAIMS = [{ alg: 'EdDSA' }, { iss: 'i', aud: 'a', sub: 'job', exp: 2 ** 40
   .map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
   .join('.');
 const JWT = `${CLAIMS}.${sign(null, Buffer.from(CLAIMS), key).toString('base64url')}`;
-const signed = new SignedTokens('i', 'a');
+const signed = new JwtVerifier('i', 'a');
 signed.setKeys(parseKeySet(KEY_SET, 'keys').keys);
 
 const policyFile: FuzzTarget = {

@@ -3,7 +3,7 @@ import { create, toBinary } from '@bufbuild/protobuf';
 import { AttachResponseSchema, ErrorDetailSchema, Outcome } from '@zkl/protocol';
 import { appendReply, ByteWriter, FrameCutter } from '@zkl/wire';
 import fc from 'fast-check';
-import { GarbledReply } from '../../../packages/client-sdk/src/engine/cluster/unary-request.js';
+import { MalformedReply } from '../../../packages/client-sdk/src/engine/cluster/unary-request.js';
 import type { StreamingChannel, StreamListener } from '../../../packages/client-sdk/src/transport/channel/channel.js';
 import { parseErrorBody } from '../../../packages/client-sdk/src/transport/channel/connect-protocol.js';
 import { readGrpcStatus } from '../../../packages/client-sdk/src/transport/http2/grpc-status.js';
@@ -185,7 +185,7 @@ function runStream(input: Uint8Array, script: Script, open: (listener: SessionSt
         script.listener?.onEnd({ kind: 'lost', sent: true, reason: '', cause: undefined });
     }
   } catch (error) {
-    return codeOf(error, GarbledReply);
+    return codeOf(error, MalformedReply);
   }
   must(ends <= 1, 'a stream that ended twice');
   // A stream that ended must be closed, except for an Exchange, whose connection is reused.

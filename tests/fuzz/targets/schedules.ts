@@ -2,7 +2,7 @@ import { isZklError } from '@zkl/client-sdk';
 import fc from 'fast-check';
 import { parseRecord } from '../../../packages/client-sdk/src/recipes/schedule/record/job-record.js';
 import type { JobZnodes } from '../../../packages/client-sdk/src/recipes/schedule/record/job-znodes.js';
-import { statusOf } from '../../../packages/client-sdk/src/recipes/schedule/admin/job-status.js';
+import { jobStatusOf } from '../../../packages/client-sdk/src/recipes/schedule/admin/job-status.js';
 import { bytesOfText, must, textOf, type FuzzTarget } from '../engine/target.js';
 
 const time = fc.integer({ min: 0, max: 2 ** 42 });
@@ -21,7 +21,7 @@ const records: FuzzTarget = {
     .map((fields) => bytesOfText(JSON.stringify({ format: 1, cron: '0 3 * * *', timeZone: 'UTC', ...fields }))),
   run: (input) => {
     const znodes = { text: textOf(input), stat: { mtime: 0 }, instances: [], pauses: [] } as unknown as JobZnodes;
-    const { problems } = statusOf('job', '/job', znodes, 2 ** 41);
+    const { problems } = jobStatusOf('job', '/job', znodes, 2 ** 41);
     try {
       return parseRecord(znodes.text, '/job') === undefined ? 'empty' : 'record';
     } catch (error) {

@@ -4,7 +4,7 @@ import { PassThrough } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { pemBlocks, pemText } from '@zkl/wire';
 import fc from 'fast-check';
-import { factsOf } from '../../../packages/server/src/security/certificates/certificate-info.js';
+import { certificateInfoOf } from '../../../packages/server/src/security/certificates/certificate-info.js';
 import { signCertificate } from '../../../packages/server/src/security/certificates/sign-certificate.js';
 import { whenFirstRecord } from '../../../packages/server/src/security/tls/first-record.js';
 import { bytesOfText, must, type FuzzTarget } from '../engine/target.js';
@@ -30,7 +30,7 @@ const names: FuzzTarget = {
     const name = Buffer.from(input).toString('latin1').slice(0, BLANK.length).padStart(BLANK.length, 'x');
     const der = Buffer.from(BLANK_DER);
     der.write(name, der.indexOf(BLANK), 'latin1');
-    const found = factsOf(new X509Certificate(der)).names;
+    const found = certificateInfoOf(new X509Certificate(der)).names;
     must(found.length === 1 && found[0] === name, `it has the names ${JSON.stringify(found)}`);
     return name.includes(',') ? 'with a comma' : 'without';
   },

@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createClient, type Session } from '@zkl/client-sdk';
-import { partsOf } from '@zkl/client-sdk/internal';
+import { errorPartsOf } from '@zkl/client-sdk/internal';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { withLock } from '@zkl/client-sdk/recipes/with-lock';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
@@ -154,6 +154,6 @@ it('the client finds the leader without `observe`, but sends it a token in clear
   await using careful = cluster.client('frames', { endpoints });
   const withheld = await failure(careful.cluster.status({ serverId }));
   expect(withheld.message).toContain('in clear text');
-  expect(partsOf(withheld).variant).toBe('clearText');
+  expect(errorPartsOf(withheld).variant).toBe('clearText');
   for (let n = 0; n < 10; n++) expect((await careful.set('/team/app', 'x')).serverId).not.toBe(serverId);
 });

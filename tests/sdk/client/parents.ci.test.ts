@@ -8,7 +8,7 @@ import {
   type NodeClientOptions,
   type PutResult,
 } from '@zkl/client-sdk';
-import { partsOf } from '@zkl/client-sdk/internal';
+import { errorPartsOf } from '@zkl/client-sdk/internal';
 import { createClient as createWebClient } from '@zkl/client-sdk/web';
 import { CreateMode, ZnodeService } from '@zkl/protocol';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -110,7 +110,7 @@ describe.each([8, 2])('at feature level %i', (level) => {
       const above = await failure(app.put('/absent/a/x', 'x'));
       expect(above).toMatchObject({ code: 'NO_NODE', path: '/absent/a/x', outcome: 'rejected' });
       expect(above.message).toContain("outside the caller's grant");
-      expect(partsOf(above).variant).toBe('grant');
+      expect(errorPartsOf(above).variant).toBe('grant');
     }
     expect([await ops.exists('/absent'), await ops.exists('/apps/b')]).toEqual([undefined, undefined]);
   });
@@ -125,7 +125,7 @@ describe.each([8, 2])('at feature level %i', (level) => {
     expect(await app.put('/apps/beats/x/y', 'x', ttl)).toMatchObject({ created: true });
     expect(await clientOf('app').put('/apps/beats/x/y', 'y', ttl)).toMatchObject({ created: false });
     expect(await app.put('/apps/a/beat', 'x', ttl)).toMatchObject({ created: true });
-    expect(partsOf(await failure(app.put('/absent/beats/x', 'x', ttl))).variant).toBe('grant');
+    expect(errorPartsOf(await failure(app.put('/absent/beats/x', 'x', ttl))).variant).toBe('grant');
   });
 
   it('put and create with parents work over gRPC and JSON, and are audited under their own method names', async () => {
@@ -157,7 +157,7 @@ describe.each([8, 2])('at feature level %i', (level) => {
     expect(large).toMatchObject({ code: 'VALUE_TOO_LARGE', outcome: 'rejected' });
     expect(await ops.exists('/larger')).toBeUndefined();
     const deep = await failure(ops.put('/deep'.repeat(65), 'x'));
-    expect(partsOf(deep).variant).toBe(level < 3 ? undefined : 'depth');
+    expect(errorPartsOf(deep).variant).toBe(level < 3 ? undefined : 'depth');
     expect(deep.message).toMatch(level < 3 ? /^UNIMPLEMENTED.*feature level/ : /^TOO_MANY_NODES.*over 64 components/);
   });
 

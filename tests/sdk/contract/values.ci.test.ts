@@ -5,7 +5,7 @@ import { startTestCluster, type TestCluster } from '@zkl/testing';
 // The import installs the virtual clock.
 import '@zkl/testing/simulation';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { foldersAbove } from '../../../packages/client-sdk/src/recipes/internal/ownership/own-znode.js';
+import { ancestorsOf } from '../../../packages/client-sdk/src/recipes/internal/ownership/own-znode.js';
 import { withVirtualClock } from './virtual-time.js';
 import { PATH, VALUES_TABLE } from './values-table.js';
 
@@ -65,7 +65,7 @@ describe('an hour later, with an election and a restart before and after the wri
 
   it.each(CASES)('$name, $place', ({ chroot, valuePath, remains = [] }) => {
     const left = [...tree.keys()].filter((path) => path.startsWith(`${chroot}/`));
-    const kept = valuePath === undefined ? [] : [...foldersAbove(valuePath), valuePath];
+    const kept = valuePath === undefined ? [] : [...ancestorsOf(valuePath), valuePath];
     expect(new Set(left.map((path) => path.slice(chroot.length)))).toEqual(new Set([...remains, ...kept]));
     if (valuePath !== undefined) expect(tree.get(chroot + valuePath)).toBe('mine');
   });

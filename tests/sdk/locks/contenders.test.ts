@@ -3,7 +3,7 @@ import { startTestCluster } from '@zkl/testing';
 import fc from 'fast-check';
 import { afterAll, describe, expect, it } from 'vitest';
 import { parseEntryName } from '@zkl/wire/internal';
-import { PlacesAhead } from '../../../packages/client-sdk/src/recipes/lock-queue/entries-ahead.js';
+import { EntriesAhead } from '../../../packages/client-sdk/src/recipes/lock-queue/entries-ahead.js';
 import { PATIENCE_MS } from '../../support/until.js';
 
 const cluster = await startTestCluster({ servers: 1 });
@@ -65,7 +65,7 @@ describe('other children of a lock', () => {
       const { path, zxid } = await session.create(`${folder}/lock-`, null, { mode: 'ephemeralSequential' });
       await client.create(`${folder}/lock-${String(noted).padStart(10, '0')}.note`);
       const own = { ...parseEntryName(path.split('/')[2]!)!, path, czxid: zxid };
-      expect((await new PlacesAhead(session, folder, own, undefined).look())?.inTheWay?.name).toBe(predecessor);
+      expect((await new EntriesAhead(session, folder, own, undefined).read())?.blocker?.name).toBe(predecessor);
     });
     await fc.assert(property, {
       numRuns: 20,

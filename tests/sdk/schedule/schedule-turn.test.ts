@@ -2,8 +2,8 @@ import { startTestCluster } from '@zkl/testing';
 import { afterAll, expect, it } from 'vitest';
 import { untilFirst } from '../../../packages/client-sdk/src/recipes/lock-queue/contender.js';
 import { newRecord } from '../../../packages/client-sdk/src/recipes/schedule/record/job-record.js';
-import { PAUSED, RUNNERS } from '../../../packages/client-sdk/src/recipes/schedule/record/job-znodes.js';
-import { Turn } from '../../../packages/client-sdk/src/recipes/schedule/runner/fenced-job.js';
+import { PAUSED, RUNNERS_ZNODE } from '../../../packages/client-sdk/src/recipes/schedule/record/job-znodes.js';
+import { FencedJob } from '../../../packages/client-sdk/src/recipes/schedule/runner/fenced-job.js';
 import { PATIENCE_MS } from '../../support/until.js';
 
 const RECORD = newRecord({ cron: '* * * * *', timeZone: 'UTC' });
@@ -16,8 +16,8 @@ afterAll(() => cluster[Symbol.asyncDispose]());
 /** The first runner of a new job, which has read the job. */
 async function start() {
   const { path } = await session.create('/job-', '', { sequential: true });
-  const entry = await untilFirst(session, { folder: `${path}/${RUNNERS}`, prefix: 'lock-' }, {});
-  const turn = new Turn(session, entry, path, 'instance');
+  const entry = await untilFirst(session, { parentPath: `${path}/${RUNNERS_ZNODE}`, prefix: 'lock-' }, {});
+  const turn = new FencedJob(session, entry, path, 'instance');
   return { path, turn, reading: await turn.read(session.signal) };
 }
 
@@ -93,7 +93,7 @@ it('a later session recognizes only its own success as already stored', async ()
 
 it('a runner that awaits another wakes when that joins the queue', async () => {
   const { path, turn, reading } = await start();
-  await session.create(`${path}/${RUNNERS}/lock-`, '', { mode: 'ephemeralSequential' });
+  await session.create(`${path}/${RUNNERS_ZNODE}/lock-`, '', { mode: 'ephemeralSequential' });
   await expect(turn.wait(reading, Infinity, true, session.signal)).resolves.toBeUndefined();
 });
 

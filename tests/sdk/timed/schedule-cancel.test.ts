@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { schedule, scheduleEach, Schedules, TimeoutError } from '@zkl/client-sdk';
 import type { Client, ScheduledRun, ScheduleOptions } from '@zkl/client-sdk';
 import { describe, expect, vi } from 'vitest';
-import { Turn } from '../../../packages/client-sdk/src/recipes/schedule/runner/fenced-job.js';
+import { FencedJob } from '../../../packages/client-sdk/src/recipes/schedule/runner/fenced-job.js';
 import { RARELY, storeJob } from '../../support/stored-job.js';
 import { isPending, refusal, settle, sleep, timedTests, withResolvers } from './timed-test.js';
 
@@ -175,7 +175,7 @@ describe('cancel', () => {
   });
 
   it('costs other attempts no read, and leaves them the note of a shutdown', async ({ admin }) => {
-    const reads = vi.spyOn(Turn.prototype, 'isCancelled');
+    const reads = vi.spyOn(FencedJob.prototype, 'isCancelled');
     const { job } = await startRun(admin, untilAborted);
     void job.close();
     await settle();

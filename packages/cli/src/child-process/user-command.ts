@@ -5,7 +5,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { programOf, redactText } from '@zkl/client-sdk/internal';
 import type { Output } from '../output/output.js';
 import { CommandError, EXIT_FAILED } from '../output/explain-error.js';
-import type { Interruptions } from '../framework/termination-signals.js';
+import type { TerminationSignals } from '../framework/termination-signals.js';
 import { type CommandEnd, GuardedCommand } from './guarded-command.js';
 
 /** A terminal sends these signals to its whole foreground process group. */
@@ -23,7 +23,7 @@ export interface UserCommandOptions {
   /** Sends SIGINT to the command when aborted. Used if `interruptions` is not given. */
   readonly signal: AbortSignal;
   /** The termination signals to forward to the command. */
-  readonly interruptions?: Interruptions | undefined;
+  readonly interruptions?: TerminationSignals | undefined;
   readonly isInShell: boolean;
   /** Added to this process's environment. A variable set to undefined is removed. */
   readonly variables: Readonly<Record<string, string | undefined>>;

@@ -24,18 +24,18 @@ import { levelCommands } from './cluster/level-commands.js';
 import { listCommand } from './znodes/list-command.js';
 import { lockCommand } from './locks/lock-command.js';
 import { memberCommands } from './cluster/member-commands.js';
-import { ownSessionCommand } from './locks/session-command.js';
+import { sessionCommand } from './locks/session-command.js';
 import { previewCommand } from './schedules/preview-command.js';
 import { programCommands } from './shell/program-commands.js';
 import { registerCommands } from './znodes/register-commands.js';
 import { scheduleCommand } from './schedules/schedule-command.js';
 import { schedulesCommands } from './schedules/schedules-commands.js';
-import { sessionCommands } from './cluster/connect-command.js';
+import { connectCommands } from './cluster/connect-command.js';
 import { statusCommand } from './cluster/status-command.js';
 import { subtreeCommands } from './znodes/subtree-commands.js';
 import { transactionCommand } from './znodes/transaction-command.js';
-import { treeCommands } from './znodes/znode-commands.js';
-import { treeViewCommand } from './znodes/tree-command.js';
+import { znodeCommands } from './znodes/znode-commands.js';
+import { treeCommand } from './znodes/tree-command.js';
 import { undoCommand } from './znodes/undo-command.js';
 import { watchCommand } from './znodes/watch-commands.js';
 
@@ -50,9 +50,9 @@ function group(title: string, commands: readonly CommandSpec[]): CommandSpec[] {
 export const commandTable: readonly CommandSpec[] = [
   ...group('Read and write znodes', [
     listCommand,
-    treeViewCommand,
+    treeCommand,
     ...directoryCommands,
-    ...treeCommands,
+    ...znodeCommands,
     ...deleteCommands,
     historyCommand,
     undoCommand,
@@ -66,7 +66,7 @@ export const commandTable: readonly CommandSpec[] = [
     exportCommand,
     ...importCommands,
   ]),
-  ...group('Locks and sessions', [lockCommand, electCommand, ...inspectCommands, ownSessionCommand]),
+  ...group('Locks and sessions', [lockCommand, electCommand, ...inspectCommands, sessionCommand]),
   ...group('Scheduled jobs', [scheduleCommand, ...schedulesCommands, cancelCommand, previewCommand]),
   ...group('Try a cluster on this machine', [
     ...clusterCommands.slice(0, 3),
@@ -75,7 +75,7 @@ export const commandTable: readonly CommandSpec[] = [
     ...registerCommands,
   ]),
   ...group('Operate a cluster', [
-    ...sessionCommands,
+    ...connectCommands,
     statusCommand,
     consoleCommand,
     ...memberCommands,

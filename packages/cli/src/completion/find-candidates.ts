@@ -4,7 +4,7 @@ import type { Client, Child } from '@zkl/client-sdk';
 import { joinSignals, onAbort } from '@zkl/client-sdk/signals';
 import type { ValueType } from '../framework/command.js';
 import { joinPath } from '../framework/arguments/znode-paths.js';
-import { showName } from '../output/format-value.js';
+import { escapeName } from '../output/format-value.js';
 import { type Candidate, COMPLETION_TIMEOUT_MS, NAMES_MAX, commonPrefix } from './candidate.js';
 import type { WordRole } from './word-role.js';
 
@@ -33,7 +33,7 @@ export async function findCandidates(role: WordRole, prefix: string, sources: So
     [...words, ...values.map((value) => ({ ...value, text: head + value.text }))]
       .filter(({ text }) => text.startsWith(prefix))
       // Shells print candidates as they are, so a control character would reach the terminal.
-      .filter(({ text }) => showName(text) === text)
+      .filter(({ text }) => escapeName(text) === text)
   );
 }
 

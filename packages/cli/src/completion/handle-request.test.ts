@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { Client } from '@zkl/client-sdk';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { commandTable } from '../commands/command-table.js';
-import { answerRequest, type RequestEnvironment } from './handle-request.js';
+import { handleRequest, type RequestEnvironment } from './handle-request.js';
 import { COMPLETION_TIMEOUT_MS, NAMES_MAX } from './candidate.js';
 
 let home: string;
@@ -18,7 +18,7 @@ afterAll(() => rm(home, { recursive: true }));
 
 const offline: RequestEnvironment['connect'] = () => Promise.reject(new Error('no cluster'));
 const ask = (request: readonly string[], connect = offline): Promise<string[]> =>
-  answerRequest(request, { table: commandTable, variables: { HOME: home, PROD: 'h:1' }, connect });
+  handleRequest(request, { table: commandTable, variables: { HOME: home, PROD: 'h:1' }, connect });
 
 test.each([
   ['zkl vers', 'vers', ['version ']],

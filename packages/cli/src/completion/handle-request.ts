@@ -29,7 +29,7 @@ export interface RequestEnvironment {
  *   of the line that readline will replace and what `alias` prints for the line's first word.
  * @returns The lines to print, in the format of that shell's script.
  */
-export async function answerRequest(
+export async function handleRequest(
   request: readonly string[],
   { table, variables, connect }: RequestEnvironment,
 ): Promise<string[]> {

@@ -15,13 +15,13 @@ import { createStyle, type Style, wantsColors } from '../output/style.js';
  */
 async function tell(size: number, narrator: Narrator, style: Style, signal: AbortSignal): Promise<void> {
   const count = story.inWords(size);
-  const folder = await mkdtemp(join(tmpdir(), 'zkl-demo-'));
+  const directory = await mkdtemp(join(tmpdir(), 'zkl-demo-'));
   try {
     narrator.step(
       `${count.capital} servers`,
       `${count.capital} processes on this machine, each with its own log on disk and one port.`,
     );
-    await using cluster = await startProcessCluster({ size, folder, signal });
+    await using cluster = await startProcessCluster({ size, folder: directory, signal });
     await using client = createClient({ endpoints: cluster.endpoints });
     narrator.check(`all ${count.word} servers are serving`, true);
     const scene = { cluster, count, client, narrator, style, signal };
@@ -36,7 +36,7 @@ async function tell(size: number, narrator: Narrator, style: Style, signal: Abor
     const stopped = await cluster.stop();
     narrator.check(`all ${count.word} have exited`, stopped.length === size, stopped.length);
   } finally {
-    await rm(folder, { recursive: true, force: true });
+    await rm(directory, { recursive: true, force: true });
   }
 }
 

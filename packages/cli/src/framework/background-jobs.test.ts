@@ -1,14 +1,14 @@
 import { PassThrough } from 'node:stream';
 import { expect, test } from 'vitest';
 import { Output } from '../output/output.js';
-import { Jobs } from './background-jobs.js';
+import { BackgroundJobs } from './background-jobs.js';
 import { aborted } from './own-session.js';
 
 function setUp() {
   const [out, error] = [new PassThrough(), new PassThrough()];
   const output = new Output({ json: false, colors: false, streams: { out, error } });
   const read = (stream: PassThrough): string => String((stream.read(stream.readableLength) as Buffer | null) ?? '');
-  return { jobs: new Jobs(output), output, read: () => read(out), readError: () => read(error) };
+  return { jobs: new BackgroundJobs(output), output, read: () => read(out), readError: () => read(error) };
 }
 
 test('jobs are numbered, listed in order, and stopped one by one or all', async () => {

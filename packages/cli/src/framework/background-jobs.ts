@@ -23,7 +23,7 @@ interface RunningJob extends Job {
 }
 
 /** The background jobs of one shell. They are stopped when the shell exits. */
-export class Jobs {
+export class BackgroundJobs {
   readonly #output: Output;
   readonly #onFailure: ((code: number) => void) | undefined;
   readonly #running = new Map<number, RunningJob>();

@@ -55,7 +55,7 @@ export interface CommandSpec<Options extends readonly OptionSpec[] = readonly Op
   /** One line. */
   readonly summary: string;
   /** A paragraph for the help that explains what the command does in the cluster. */
-  readonly teaches?: string;
+  readonly explanation?: string;
   /** Complete command lines, as typed in the shell. */
   readonly examples?: readonly string[];
   readonly options?: Options;

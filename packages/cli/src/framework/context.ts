@@ -5,12 +5,12 @@ import { openProcessCluster } from '../local-cluster/start-process-cluster.js';
 import type { ProcessCluster } from '../local-cluster/process-cluster.js';
 import { CLUSTER_FOLDER, findClusterFolder } from '../local-cluster/state/cluster-file.js';
 import { identifyEndpoints } from '../local-cluster/members/identify-endpoints.js';
-import { type Facts, formatFacts, jsonFacts } from '../output/result-metadata.js';
+import { type ResultMetadata, formatMetadata, jsonMetadata } from '../output/result-metadata.js';
 import type { JsonObject, Output } from '../output/output.js';
 import { CommandError, UsageError } from '../output/explain-error.js';
-import type { Jobs } from './background-jobs.js';
-import { clientAccess, type Access } from './credentials.js';
-import type { Interruptions } from './termination-signals.js';
+import type { BackgroundJobs } from './background-jobs.js';
+import { clientAccess, type CredentialOptions } from './credentials.js';
+import type { TerminationSignals } from './termination-signals.js';
 
 /** A flag of the command line, and its value. */
 export type Flag = readonly [name: string, value: string];
@@ -31,7 +31,7 @@ export interface Settings {
   readonly timeoutMs: number;
   /** The same, if the user has chosen it, by a flag or in the connection string. */
   readonly givenTimeoutMs?: number | undefined;
-  readonly access?: Access | undefined;
+  readonly access?: CredentialOptions | undefined;
   /** The chroot and the remaining options of the connection string. */
   readonly clientOptions?: Partial<NodeClientOptions> | undefined;
 }
@@ -53,7 +53,7 @@ export interface ShellControl {
   /** Reads the answer to a question. Undefined after Ctrl-C or Ctrl-D, and without a terminal. */
   ask(question: string): Promise<string | undefined>;
   /** The background jobs. */
-  readonly jobs: Jobs;
+  readonly jobs: BackgroundJobs;
   /** The server that the shell is pinned to, shown in the prompt; undefined: the client chooses. */
   pinned: number | undefined;
   /** The znode against which relative paths are resolved. */
@@ -69,7 +69,7 @@ export class Connection implements AsyncDisposable {
   readonly #toServers = new Map<number, Connection>();
   #client: Client | undefined;
   #session: Session | undefined;
-  #folder: string | undefined;
+  #directory: string | undefined;
 
   constructor(settings: Settings, owner?: Connection) {
     this.settings = settings;
@@ -148,8 +148,8 @@ export class Connection implements AsyncDisposable {
 
   /** Whether requests go to a local cluster, rather than to endpoints or the default server. */
   async isLocal(): Promise<boolean> {
-    const { endpoints, folder } = this.settings;
-    return endpoints === undefined && (folder ?? (await findClusterFolder(process.cwd()))) !== undefined;
+    const { endpoints, folder: directory } = this.settings;
+    return endpoints === undefined && (directory ?? (await findClusterFolder(process.cwd()))) !== undefined;
   }
 
   /** The local cluster. @throws ClusterError NO_CLUSTER, CLUSTER_FILE_INVALID. */
@@ -162,8 +162,8 @@ export class Connection implements AsyncDisposable {
    * working directory or its parents, otherwise `./.zkl`.
    */
   async folder(): Promise<string> {
-    this.#folder ??= this.settings.folder ?? (await findClusterFolder(process.cwd()));
-    return this.#folder ?? CLUSTER_FOLDER;
+    this.#directory ??= this.settings.folder ?? (await findClusterFolder(process.cwd()));
+    return this.#directory ?? CLUSTER_FOLDER;
   }
 
   /** Closes the connection, so that the next request looks up the cluster's addresses again. */
@@ -172,7 +172,7 @@ export class Connection implements AsyncDisposable {
     await Promise.all([...this.#toServers.values()].map((connection) => connection.reset()));
     const client = this.#client;
     this.#client = undefined;
-    this.#folder = undefined;
+    this.#directory = undefined;
     await client?.close();
   }
 
@@ -184,8 +184,8 @@ export class Connection implements AsyncDisposable {
   async #target(): Promise<NodeClientOptions> {
     const { endpoints, access, clientOptions } = this.settings;
     if (endpoints) return { ...clientOptions, endpoints, ...clientAccess(access) };
-    const folder = this.settings.folder ?? (await findClusterFolder(process.cwd()));
-    if (folder === undefined) {
+    const directory = this.settings.folder ?? (await findClusterFolder(process.cwd()));
+    if (directory === undefined) {
       if (await isListening(DEFAULT_SERVER)) return { endpoints: [DEFAULT_ENDPOINT], ...clientAccess(access) };
       const hint =
         'Start a local cluster with `zkl cluster start`, or specify servers with --endpoints host:port,... or ZKL_ENDPOINTS.';
@@ -194,7 +194,7 @@ export class Connection implements AsyncDisposable {
         hint,
       );
     }
-    await using cluster = await openProcessCluster(folder);
+    await using cluster = await openProcessCluster(directory);
     cluster.requireOwn();
     // Fail fast. A client would keep trying to connect until its timeout.
     if (await cluster.isDown()) {
@@ -255,7 +255,7 @@ export interface Context {
   /** The request timeout, if this command line has its own `--timeout`. */
   readonly timeoutMs?: number | undefined;
   /** The process's termination signals; undefined in the shell, which handles Ctrl-C itself. */
-  readonly interruptions?: Interruptions | undefined;
+  readonly interruptions?: TerminationSignals | undefined;
   readonly shell?: ShellControl | undefined;
 }
 
@@ -279,13 +279,13 @@ export async function timed<T>(call: () => Promise<T>): Promise<Timed<T>> {
 /** Prints a command's result: `lines`, followed by a line with the zxid, leader and latency. */
 export async function answer(
   context: Context,
-  facts: Facts,
+  facts: ResultMetadata,
   object: JsonObject,
   lines: () => readonly string[],
 ): Promise<void> {
   const { output } = context;
   const all = await complete(context, facts);
-  output.answer({ ...object, ...jsonFacts(all) }, () => [...lines(), formatFacts(all, output.style)].join('\n'));
+  output.answer({ ...object, ...jsonMetadata(all) }, () => [...lines(), formatMetadata(all, output.style)].join('\n'));
 }
 
 /** How long printing a finished result may be delayed to look up the leader. */
@@ -295,7 +295,7 @@ const LEADER_TIMEOUT_MS = 1_000;
  * Fills in the leader and the responding server if the result lacks them. The leader is requested
  * from the cluster, and the responding server is known if the client is pinned.
  */
-async function complete({ connection, shell, signal }: Context, facts: Facts): Promise<Facts> {
+async function complete({ connection, shell, signal }: Context, facts: ResultMetadata): Promise<ResultMetadata> {
   const server = facts.server ?? (shell ? shell.pinned : connection.settings.server);
   if (facts.leader !== undefined) return { ...facts, server };
   try {

@@ -3,7 +3,7 @@ import { clientVariable } from '@zkl/client-sdk/internal';
 import { UsageError } from '../output/explain-error.js';
 
 /** How the command verifies servers, and how it authenticates to them. */
-export interface Access extends TlsOptions {
+export interface CredentialOptions extends TlsOptions {
   readonly tokenFile?: string | undefined;
   readonly token?: string | undefined;
   readonly clearText?: boolean | undefined;
@@ -43,9 +43,13 @@ export const ACCESS_FILES = [
 /**
  * Merges the settings. Precedence: flags, the connection string, non-empty environment variables.
  */
-export function accessOf(flags: Access, query: Access, variables: NodeJS.ProcessEnv): Access {
+export function resolveCredentials(
+  flags: CredentialOptions,
+  query: CredentialOptions,
+  variables: NodeJS.ProcessEnv,
+): CredentialOptions {
   const variable = (name: string): string | undefined => clientVariable(variables, name);
-  const files: Access = Object.fromEntries(
+  const files: CredentialOptions = Object.fromEntries(
     ACCESS_FILES.map(({ key, variable: name }) => [key, flags[key] ?? query[key] ?? variable(name)]),
   );
   return { ...query, ...files, token: variable('ZKL_TOKEN') };
@@ -58,7 +62,10 @@ export function accessOf(flags: Access, query: Access, variables: NodeJS.Process
  *   gave neither a token nor a certificate.
  * @throws UsageError
  */
-export function clientAccess(access: Access = {}, local?: TlsOptions): Pick<NodeClientOptions, 'tls' | 'credentials'> {
+export function clientAccess(
+  access: CredentialOptions = {},
+  local?: TlsOptions,
+): Pick<NodeClientOptions, 'tls' | 'credentials'> {
   const { token, tokenFile, clearText, serverName, caFile = local?.caFile } = access;
   if ((access.certFile === undefined) !== (access.keyFile === undefined)) {
     throw new UsageError(

@@ -50,7 +50,7 @@ const WIDTH_MAX = 78;
 export function explain(spec: CommandSpec, style: Style, columns = WIDTH_MAX): string {
   const width = Math.min(columns, WIDTH_MAX);
   const paragraphs = [`${style.strong(usageOf(spec))}\n${wrap(spec.summary, width, '  ')}`];
-  if (spec.teaches !== undefined) paragraphs.push(wrap(spec.teaches, width, '  '));
+  if (spec.explanation !== undefined) paragraphs.push(wrap(spec.explanation, width, '  '));
   if (spec.options)
     paragraphs.push(
       inTwoColumns(
@@ -96,12 +96,12 @@ function inTwoColumns(
     .join('\n');
 }
 
-function describe({ name, args, summary, teaches, examples, options }: CommandSpec) {
+function describe({ name, args, summary, explanation, examples, options }: CommandSpec) {
   return {
     name,
     args,
     summary,
-    teaches,
+    teaches: explanation,
     examples,
     options: options?.map((option) => ({ flags: option.flags, summary: option.summary })),
   };

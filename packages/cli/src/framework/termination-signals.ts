@@ -9,7 +9,7 @@ const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const satisfies re
  * still report whether its write was applied. A second one exits the process. While a user's
  * command is running, signals are forwarded to that command.
  */
-export class Interruptions implements Disposable {
+export class TerminationSignals implements Disposable {
   readonly #abort = new AbortController();
   #relay: ((name: NodeJS.Signals) => void) | undefined;
 

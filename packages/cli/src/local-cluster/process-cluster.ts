@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { createClient, type Client } from '@zkl/client-sdk';
 import { CLUSTER_FILE, type ClusterFileMember } from './state/cluster-file.js';
 import { type ClusterState, type Origin, runningMembers } from './state/cluster-state.js';
-import { clientTlsOf, TLS_FOLDER, tlsFilesOf, type ClusterTls } from './config/cluster-tls.js';
+import { clientTlsOf, TLS_DIRECTORY, tlsFilesOf, type ClusterTls } from './config/cluster-tls.js';
 import { ClusterError } from './errors.js';
 import { describeExit, describeWait } from './startup-errors.js';
 import { removeGitIgnore } from './state/git-ignore.js';
@@ -323,7 +323,7 @@ export class ProcessCluster implements AsyncDisposable {
     await Promise.all(
       [...files, join(this.folder, CLUSTER_FILE)].map((path) => rm(path, { recursive: true, force: true })),
     );
-    for (const directory of [join(this.folder, TLS_FOLDER), this.folder]) {
+    for (const directory of [join(this.folder, TLS_DIRECTORY), this.folder]) {
       await removeGitIgnore(directory);
       await rmdir(directory).catch(() => undefined);
     }

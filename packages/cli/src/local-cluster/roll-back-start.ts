@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { readClusterFile, writeClusterFile } from './state/cluster-file.js';
 import { withClusterLock } from './state/cluster-lock.js';
 import { runningMembers } from './state/cluster-state.js';
-import { POLICY_FILE, TLS_FOLDER } from './config/cluster-tls.js';
+import { POLICY_FILE, TLS_DIRECTORY } from './config/cluster-tls.js';
 import { ensurePeerSecret } from './config/peer-secret.js';
 
 /**
@@ -13,12 +13,12 @@ import { ensurePeerSecret } from './config/peer-secret.js';
  * @returns A function that restores them once the servers of a failed start have stopped. It keeps
  *   their logs, and their data, because a majority may have acknowledged writes.
  */
-export async function prepareUndo(folder: string): Promise<() => Promise<void>> {
-  const before = await readClusterFile(folder);
-  const absent = [TLS_FOLDER, POLICY_FILE].map((name) => join(folder, name)).filter((path) => !existsSync(path));
+export async function prepareRollback(directory: string): Promise<() => Promise<void>> {
+  const before = await readClusterFile(directory);
+  const absent = [TLS_DIRECTORY, POLICY_FILE].map((name) => join(directory, name)).filter((path) => !existsSync(path));
   return () =>
-    withClusterLock(folder, async () => {
-      const failed = await readClusterFile(folder);
+    withClusterLock(directory, async () => {
+      const failed = await readClusterFile(directory);
       // Another process may have started servers since, and the file must describe those.
       if (failed === undefined || (await runningMembers(failed)).length > 0) return;
       const { configFile = null, tls, policyFile, zookeeper } = before ?? {};
@@ -26,9 +26,9 @@ export async function prepareUndo(folder: string): Promise<() => Promise<void>> 
       // A new cluster keeps its id and members, to which its data belongs.
       const restored =
         before?.clusterId === failed.clusterId ? before : { ...failed, configFile, tls, policyFile, zookeeper };
-      await writeClusterFile(folder, restored);
+      await writeClusterFile(directory, restored);
       // `destroy` would leave these in the directory of a cluster without TLS.
       if (failed.tls && !tls) await Promise.all(absent.map((path) => rm(path, { recursive: true, force: true })));
-      await ensurePeerSecret(folder, restored);
+      await ensurePeerSecret(directory, restored);
     });
 }

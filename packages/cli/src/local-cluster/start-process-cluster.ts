@@ -8,12 +8,12 @@ import { ClusterState, type Origin, runningMembers } from './state/cluster-state
 import { withTls } from './config/cluster-tls.js';
 import { checkAdminAddress, chooseConfigFile, rememberedHint } from './config/config-file.js';
 import { ClusterError } from './errors.js';
-import { identifyFolder, isSamePlace } from './state/directory-identity.js';
+import { identifyDirectory, isSamePlace } from './state/directory-identity.js';
 import { addressOf, newMembers } from './members/members.js';
 import { ensurePeerSecret, isSecretConfigured } from './config/peer-secret.js';
 import { findFreePorts, isPortFree } from './ports.js';
 import { ProcessCluster, type ServerArgs } from './process-cluster.js';
-import { prepareUndo } from './roll-back-start.js';
+import { prepareRollback } from './roll-back-start.js';
 import { waitUntil, type WaitingOptions } from './wait-until.js';
 
 /** Options of {@link startProcessCluster}. */
@@ -90,7 +90,7 @@ export async function startProcessCluster(options: ProcessClusterOptions): Promi
         await checkAdminAddress(file).catch((error: unknown) => {
           throw withConfigHint(error, options, file);
         });
-      undo = await prepareUndo(options.folder);
+      undo = await prepareRollback(options.folder);
       const hasTls = options.tls === true || existing?.tls !== undefined;
       const kept = { ...file, ...(existing?.policyFile !== undefined && { policyFile: existing.policyFile }) };
       const planned = hasTls ? await withTls(options.folder, kept, options.policy === true) : file;
@@ -128,8 +128,8 @@ function withConfigHint(error: unknown, options: ProcessClusterOptions, { config
  *
  * @throws ClusterError NO_CLUSTER, CLUSTER_FILE_INVALID.
  */
-export async function openProcessCluster(folder: string): Promise<ProcessCluster> {
-  return new ProcessCluster(await ClusterState.open(folder), { owned: false });
+export async function openProcessCluster(directory: string): Promise<ProcessCluster> {
+  return new ProcessCluster(await ClusterState.open(directory), { owned: false });
 }
 
 /** Clients follow the member list, so it must not lead them to ports that the servers have left. */
@@ -139,8 +139,8 @@ async function hasOwnAddresses(cluster: ProcessCluster): Promise<true | undefine
   return (await cluster.status()).every(({ memberList }) => memberList?.members.every(isOwn)) || undefined;
 }
 
-function checkOptions({ size = 1, portBase = 1, folder }: ProcessClusterOptions): void {
-  if (folder === '')
+function checkOptions({ size = 1, portBase = 1, folder: directory }: ProcessClusterOptions): void {
+  if (directory === '')
     throw new ClusterError(
       'INVALID_OPTION',
       'the path of the cluster directory is empty',
@@ -255,11 +255,12 @@ async function settlePorts(
  */
 async function settleCopiedPorts(
   options: ProcessClusterOptions,
-  { folder, members }: ClusterFile,
+  { folder: directory, members }: ClusterFile,
   { pids }: Origin,
 ): Promise<ClusterFileMember[]> {
   if (options.portBase !== undefined) return settlePorts(options, members);
-  const isBack = pids.length === 0 && folder !== undefined && isSamePlace(folder, await identifyFolder(options.folder));
+  const isBack =
+    pids.length === 0 && directory !== undefined && isSamePlace(directory, await identifyDirectory(options.folder));
   const free = await Promise.all(members.map(({ host, port }) => isPortFree(host, port)));
   if (isBack && free.every(Boolean)) return [...members];
   const old = members.map(({ port }) => port);

@@ -9,7 +9,7 @@ import {
 } from '@zkl/client-sdk/inspect';
 import { majorityOf, witnessOfLeader } from '@zkl/client-sdk/internal';
 import type { Problem } from '@zkl/client-sdk/internal/problems';
-import { pasteable, pasteableForScripts } from '@zkl/server/internal/launch';
+import { rewriteCommandHint, rewriteScriptHint } from '@zkl/server/internal/launch';
 import { changedList, newestList, voterIdsOf } from '../local-cluster/members/member-list.js';
 import { lagOf } from '../local-cluster/members/member-status.js';
 import { formatProblems } from './problem-list.js';
@@ -110,7 +110,9 @@ function formatGroup(
   ]
     .filter(([text]) => problems.every(({ message }) => message !== text))
     .map(([text, how]) =>
-      style[how](columns === undefined ? wrap(pasteableForScripts(text), Infinity) : wrap(pasteable(text), columns)),
+      style[how](
+        columns === undefined ? wrap(rewriteScriptHint(text), Infinity) : wrap(rewriteCommandHint(text), columns),
+      ),
     );
   return [table, style.quiet('zxids as epoch:counter'), ...lines].join('\n');
 }

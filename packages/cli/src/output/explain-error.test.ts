@@ -1,11 +1,11 @@
 import { ZklError } from '@zkl/client-sdk';
-import type { partsOf } from '@zkl/client-sdk/internal';
+import type { errorPartsOf } from '@zkl/client-sdk/internal';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { ClusterError } from '../local-cluster/errors.js';
 import { explainError, formatExplanation, UsageError } from './explain-error.js';
 import { createStyle } from './style.js';
 
-const zklError = (init: Partial<ReturnType<typeof partsOf>>): ZklError =>
+const zklError = (init: Partial<ReturnType<typeof errorPartsOf>>): ZklError =>
   new ZklError({ code: 'BAD_VERSION', message: 'it has version 4', outcome: 'rejected', ...init });
 
 describe('an error tells what happened, whether the write took effect, and what to do', () => {

@@ -1,7 +1,7 @@
 import { isZklError, ZklError } from '@zkl/client-sdk';
-import { partsOf } from '@zkl/client-sdk/internal';
+import { errorPartsOf } from '@zkl/client-sdk/internal';
 import { CertificateError } from '@zkl/server/certificates';
-import { pasteable } from '@zkl/server/internal/launch';
+import { rewriteCommandHint } from '@zkl/server/internal/launch';
 import { ClusterError } from '../local-cluster/errors.js';
 import { showLines } from './format-value.js';
 import type { JsonObject } from './output.js';
@@ -112,7 +112,7 @@ export function formatExplanation(explanation: Explanation, style: Style): strin
   const { code, happened, effect, hint } = explanation;
   const lines = [`${style.bad(code)}  ${showLines(happened)}`];
   if (effect !== undefined) lines.push(`  ${style.quiet('effect')}  ${effect}`);
-  if (hint !== undefined) lines.push(`  ${style.quiet('to do ')}  ${showLines(pasteable(hint))}`);
+  if (hint !== undefined) lines.push(`  ${style.quiet('to do ')}  ${showLines(rewriteCommandHint(hint))}`);
   return lines.join('\n');
 }
 
@@ -158,7 +158,7 @@ function explainZklError(
   };
   // The messages of the servers and the SDK include their advice, but also the user's path.
   const text = message.startsWith(`${code}: `) ? message.slice(code.length + 2) : message;
-  const happened = (path ? text.split(path) : [text]).map((part) => pasteable(part)).join(path);
+  const happened = (path ? text.split(path) : [text]).map((part) => rewriteCommandHint(part)).join(path);
   return { code, happened, effect, hint, exitCode, json };
 }
 
@@ -170,7 +170,7 @@ function exitCodeOf({ code, outcome }: ZklError, isWrite: boolean): number {
 
 /** Translates advice that is meant for programs, or drops it in favour of the command's hint. */
 function withoutSdkAdvice(error: ZklError): string {
-  const parts = partsOf(error);
+  const parts = errorPartsOf(error);
   const withHint = (hint?: string): string => new ZklError({ ...parts, hint }).message;
   if (parts.variant === 'parent') return withHint('Create it first, or use `create -p`');
   if (parts.variant === 'default' && (error.code === 'NO_NODE' || error.code === 'NOT_EMPTY')) return withHint();
@@ -215,7 +215,7 @@ const localHints: Readonly<Record<string, string>> = {
 };
 
 function hintOf(error: ZklError, isLocal: boolean, command: string): string | undefined {
-  const { variant } = partsOf(error);
+  const { variant } = errorPartsOf(error);
   if (variant === 'removed') return 'Set --endpoints to the current members. `members` lists them.';
   if (variant === 'depth' || variant === 'ttl') return undefined;
   if (variant === 'grant')

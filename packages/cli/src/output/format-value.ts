@@ -14,7 +14,7 @@ const HEX_BYTES_MAX = 64;
  * bidirectional marks and byte-order marks escaped, which a terminal would interpret or hide.
  * Binary data is shown in hexadecimal, and a missing value as `null`.
  */
-export function showValue(bytes: Uint8Array | null | undefined): string {
+export function formatValue(bytes: Uint8Array | null | undefined): string {
   if (!bytes) return 'null';
   const text = asText(bytes);
   if (text !== undefined)
@@ -24,7 +24,7 @@ export function showValue(bytes: Uint8Array | null | undefined): string {
 }
 
 /** Escapes control characters in a name or path, without adding quotes. */
-export function showName(name: string): string {
+export function escapeName(name: string): string {
   return escapeControls(name);
 }
 

@@ -7,7 +7,7 @@ import {
   lastRunOf,
 } from '@zkl/client-sdk/internal';
 import type { JobRun, JobStatus } from '@zkl/client-sdk/recipes/schedule';
-import { showName } from './format-value.js';
+import { escapeName } from './format-value.js';
 import type { JsonObject } from './output.js';
 import { formatSpan } from './session-tables.js';
 import type { Style } from './style.js';
@@ -19,13 +19,13 @@ export function formatJobs(jobs: readonly JobStatus[], style: Style, columns?: n
   const rows = jobs.map((job) => {
     const last = lastRunOf(job);
     return [
-      showName(job.name),
+      escapeName(job.name),
       showState(job, style),
       showExpression(job),
-      showTime(job.nextAt),
+      formatTime(job.nextAt),
       String(job.instances.length),
-      showTime(last?.scheduledAt),
-      last === undefined ? '' : showName(describeRun(last)),
+      formatTime(last?.scheduledAt),
+      last === undefined ? '' : escapeName(describeRun(last)),
       showDuration(job, last),
     ];
   });
@@ -37,13 +37,13 @@ export function formatJob(job: JobStatus, style: Style, columns?: number): strin
   const fact = (label: string, text: string): string => `${style.quiet(label.padEnd(13))} ${text || 'none'}`;
   const head = ['scheduled for', 'outcome', 'attempts', 'instance', 'started', 'took', 'skipped until'];
   const rows = job.runs.map((run) => [
-    showTime(run.scheduledAt),
-    showName(describeRun(run)),
+    formatTime(run.scheduledAt),
+    escapeName(describeRun(run)),
     String(run.attempts || ''),
-    showName(run.instance ?? ''),
-    showTime(run.startedAt),
+    escapeName(run.instance ?? ''),
+    formatTime(run.startedAt),
     showDuration(job, run),
-    showTime(run.until),
+    formatTime(run.until),
   ]);
   const repair = (time: Date): string => {
     const latest = job.runs.find(({ scheduledAt }) => scheduledAt.getTime() === time.getTime());
@@ -52,16 +52,16 @@ export function formatJob(job: JobStatus, style: Style, columns?: number): strin
   const errors = job.runs.flatMap(({ scheduledAt, error }) =>
     error === undefined
       ? []
-      : `${style.quiet(`error for ${showTime(scheduledAt)}${repair(scheduledAt)}:`)} ${showName(error)}`,
+      : `${style.quiet(`error for ${formatTime(scheduledAt)}${repair(scheduledAt)}:`)} ${escapeName(error)}`,
   );
   return [
-    fact('job', showName(job.name)),
+    fact('job', escapeName(job.name)),
     fact('state', showState(job, style)),
     fact('schedule', showExpression(job)),
-    fact('next', showTime(job.nextAt)),
-    fact('last success', showTime(job.lastSuccessAt)),
-    fact('instances', showName(describeInstances(job))),
-    ...job.problems.map(({ message }) => fact('problem', style.bad(showName(message)))),
+    fact('next', formatTime(job.nextAt)),
+    fact('last success', formatTime(job.lastSuccessAt)),
+    fact('instances', escapeName(describeInstances(job))),
+    ...job.problems.map(({ message }) => fact('problem', style.bad(escapeName(message)))),
     rows.length === 0
       ? 'no runs on record'
       : formatTable(head, rows, style, { columns, optional: ['started', 'skipped until', 'attempts'] }),
@@ -72,13 +72,13 @@ export function formatJob(job: JobStatus, style: Style, columns?: number): strin
 
 /** One line for each problem of a job. */
 export function formatProblems({ name, problems }: JobStatus, style: Style): string[] {
-  return problems.map(({ message }) => style.bad(showName(`${name}: ${message}`)));
+  return problems.map(({ message }) => style.bad(escapeName(`${name}: ${message}`)));
 }
 
 /** A line for a run that may hang, because a narrow table has no column for its age. */
 export function formatLongRun(job: JobStatus, style: Style): string[] {
   if (!isRunningLong(job, Date.now())) return [];
-  return [style.warn(`${showName(job.name)}: running for ${showDuration(job, job.runs[0])}`)];
+  return [style.warn(`${escapeName(job.name)}: running for ${showDuration(job, job.runs[0])}`)];
 }
 
 /** Times become ISO 8601 strings, and missing values null. */
@@ -94,10 +94,10 @@ function showState(job: JobStatus, style: Style): string {
 }
 
 function showExpression({ cron, timeZone }: JobStatus): string {
-  return cron === undefined ? '' : showName(`${cron} (${timeZone})`);
+  return cron === undefined ? '' : escapeName(`${cron} (${timeZone})`);
 }
 
-export function showTime(time: Date | undefined): string {
+export function formatTime(time: Date | undefined): string {
   return time?.toISOString().replace(/\.\d+/, '') ?? '';
 }
 

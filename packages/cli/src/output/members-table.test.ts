@@ -1,5 +1,5 @@
 import type { ClusterMembers, Member, ServerStatus } from '@zkl/client-sdk';
-import { problemsOf } from '@zkl/client-sdk/internal/problems';
+import { findProblems } from '@zkl/client-sdk/internal/problems';
 import { describe, expect, test } from 'vitest';
 import { formatCluster, jsonServer } from './cluster-table.js';
 import { formatMembers, jsonMembers, policyWarnings, removalWarnings } from './members-table.js';
@@ -69,7 +69,7 @@ test("warns if a member lacks the others' policy", () => {
     });
     const facts = { members, leaderId: 1, failuresTolerated: 1, nowMs: 0, reports: [], level: undefined, data: '' };
     const statuses = members.map(({ status }) => status);
-    return policyWarnings(statuses, problemsOf(facts));
+    return policyWarnings(statuses, findProblems(facts));
   };
   expect(warnings('aa', 'aa', '')).toEqual([expect.stringContaining('no policy on server 3,')]);
   expect(warnings('aa', 'bb')).toEqual([expect.stringContaining('different policies')]);

@@ -1,7 +1,7 @@
 import { PassThrough } from 'node:stream';
 import { describe, expect, test } from 'vitest';
-import { jsonValue, showName, showValue } from './format-value.js';
-import { formatFacts, jsonFacts } from './result-metadata.js';
+import { jsonValue, escapeName, formatValue } from './format-value.js';
+import { formatMetadata, jsonMetadata } from './result-metadata.js';
 import { Output } from './output.js';
 import { createStyle, wantsColors } from './style.js';
 import { formatTable } from './table.js';
@@ -12,18 +12,18 @@ const plain = createStyle(false);
 
 describe('values', () => {
   test('text is shown in quotes, and cannot command the terminal or turn the writing round', () => {
-    expect(showValue(bytes('a "b" \\'))).toBe('"a \\"b\\" \\\\"');
-    expect(showValue(bytes('\u001b[31m\u0007\n\u202e\u009b'))).toBe('"\\u{1b}[31m\\u{7}\\n\\u{202e}\\u{9b}"');
-    expect(showName('a\u001b]0;x\u0007')).toBe('a\\u{1b}]0;x\\u{7}');
+    expect(formatValue(bytes('a "b" \\'))).toBe('"a \\"b\\" \\\\"');
+    expect(formatValue(bytes('\u001b[31m\u0007\n\u202e\u009b'))).toBe('"\\u{1b}[31m\\u{7}\\n\\u{202e}\\u{9b}"');
+    expect(escapeName('a\u001b]0;x\u0007')).toBe('a\\u{1b}]0;x\\u{7}');
   });
 
   test('nothing, emptiness, and bytes that are no text are different', () => {
-    expect([showValue(null), showValue(bytes('')), showValue(Uint8Array.of(255, 0))]).toEqual([
+    expect([formatValue(null), formatValue(bytes('')), formatValue(Uint8Array.of(255, 0))]).toEqual([
       'null',
       '""',
       '2 bytes 0xff00',
     ]);
-    expect(showValue(new Uint8Array(1000).fill(255))).toHaveLength('1000 bytes 0x'.length + 128 + 3);
+    expect(formatValue(new Uint8Array(1000).fill(255))).toHaveLength('1000 bytes 0x'.length + 128 + 3);
     expect([jsonValue(null), jsonValue(bytes('é')), jsonValue(Uint8Array.of(255, 0))]).toEqual([
       { value: null },
       { value: 'é' },
@@ -40,8 +40,8 @@ test('zxids are shown in hexadecimal, with epoch and counter', () => {
 
 test('facts tell what is known, and leave out what is not', () => {
   const facts = { zxid: (1n << 32n) | 2n, version: 0, leader: 0, server: 3, elapsedMs: 1.26 };
-  expect(formatFacts(facts, plain)).toBe('version 0 · zxid 0x100000002 (1:2) · answered by server 3 · 1.3 ms');
-  expect(JSON.parse(JSON.stringify(jsonFacts(facts)))).toEqual({
+  expect(formatMetadata(facts, plain)).toBe('version 0 · zxid 0x100000002 (1:2) · answered by server 3 · 1.3 ms');
+  expect(JSON.parse(JSON.stringify(jsonMetadata(facts)))).toEqual({
     ...{ version: 0, zxid: '0x100000002', epoch: 1, counter: 2 },
     ...{ server: 3, elapsedMs: 1.26 },
   });

@@ -3,7 +3,7 @@ import type { Style } from './style.js';
 import { counterOf, epochOf, formatZxid, hexZxid } from '../base/format-zxid.js';
 
 /** Metadata that is printed with every result, to show how the cluster handled the request. */
-export interface Facts {
+export interface ResultMetadata {
   /**
    * For a write: its position in the order of all writes. For a read: the last write that the
    * responding server had applied.
@@ -23,7 +23,7 @@ export interface Facts {
  *
  *     version 3 · zxid 0x100000002 (1:2) · leader 2 · answered by server 2 · 1.3 ms
  */
-export function formatFacts(facts: Facts, style: Style): string {
+export function formatMetadata(facts: ResultMetadata, style: Style): string {
   const parts: string[] = [];
   const add = (label: string, value: string | number | undefined): void => {
     if (value !== undefined) parts.push(`${style.quiet(label)} ${value}`);
@@ -43,7 +43,7 @@ export function jsonZxid(zxid: bigint): JsonObject {
 }
 
 /** The metadata as JSON fields. */
-export function jsonFacts(facts: Facts): JsonObject {
+export function jsonMetadata(facts: ResultMetadata): JsonObject {
   const { zxid } = facts;
   return {
     version: facts.version,

@@ -1,6 +1,6 @@
 import type { LockEntry, LockInfo, SessionClient, SessionInfo } from '@zkl/client-sdk/inspect';
 import { isDisconnected } from '@zkl/client-sdk/internal';
-import { asText, jsonValue, showName, showValue } from './format-value.js';
+import { asText, jsonValue, escapeName, formatValue } from './format-value.js';
 import type { JsonObject } from './output.js';
 import type { Style } from './style.js';
 import { formatTable } from './table.js';
@@ -15,7 +15,7 @@ export function formatSessions(sessions: readonly SessionInfo[], style: Style, c
   const rows = sessions.map((session) => {
     const { sessionId, client, timeoutMs, expiresInMs, ephemeralCount } = session;
     return [
-      ...[hexZxid(sessionId), nameOf(client), showName(client?.caller ?? ''), showName(client?.address ?? '')],
+      ...[hexZxid(sessionId), nameOf(client), escapeName(client?.caller ?? ''), escapeName(client?.address ?? '')],
       ...[
         String(client?.serverId ?? ''),
         formatSpan(timeoutMs),
@@ -36,7 +36,7 @@ export function formatLocks(locks: readonly LockInfo[], style: Style, columns?: 
         return [
           ...[role, mode === 'exclusive' ? '' : mode],
           ...(sessionId === 0n ? ['', '(redlock)'] : [hexZxid(sessionId), session ? nameOf(session.client) : '']),
-          ...[showName(session?.client?.caller ?? ''), showName(session?.client?.address ?? '')],
+          ...[escapeName(session?.client?.caller ?? ''), escapeName(session?.client?.address ?? '')],
           ...[`${formatSpan(Math.max(0, nowMs - createdAtMs))} ago`, role === 'holder' ? String(token) : ''],
           ...[showData(longData?.start ?? data, longData?.bytes), session ? stateOf(session, style) : ''],
         ];
@@ -47,7 +47,7 @@ export function formatLocks(locks: readonly LockInfo[], style: Style, columns?: 
       ...rowsOf(lock.holders, lock.holderCount, 'holder'),
       ...rowsOf(lock.waiters, lock.waiterCount, 'waiter'),
     ];
-    return all.map((cells, at) => [at === 0 ? showName(lock.path) : '', ...cells]);
+    return all.map((cells, at) => [at === 0 ? escapeName(lock.path) : '', ...cells]);
   });
   // The data is how a holder identifies itself, and a lease has no client name.
   const needsData = locks.some(({ holders }) => holders.some(({ data, longData }) => data?.length || longData));
@@ -96,7 +96,7 @@ export function formatSpan(ms: number): string {
 
 function nameOf(client: SessionClient | undefined): string {
   if (client === undefined) return '(unknown)';
-  return showName(client.name || `(${client.protocol} client)`);
+  return escapeName(client.name || `(${client.protocol} client)`);
 }
 
 function stateOf({ ending, silent, isLease, client }: SessionInfo, style: Style): string {
@@ -110,7 +110,7 @@ function showData(data: Uint8Array = new Uint8Array(), bytes = data.length): str
   if (data.length === 0) return bytes === 0 ? '' : `(${bytes} bytes)`;
   // Text is often an address, which is useless in part.
   const isWhole = bytes === data.length && (bytes <= DATA_BYTES_SHOWN || asText(data) !== undefined);
-  return isWhole ? showValue(data) : `${showValue(beginningOf(data))}… (${bytes} bytes)`;
+  return isWhole ? formatValue(data) : `${formatValue(beginningOf(data))}… (${bytes} bytes)`;
 }
 
 /** Cuts between two UTF-8 characters, so that text is still shown as text. */

@@ -33,7 +33,7 @@ const SERVER_FILES = ['server.pem', 'server.key'];
  * @throws UsageError, CertificateError
  */
 export async function writeClusterSecrets(options: ClusterSecretsOptions): Promise<readonly string[]> {
-  const { folder, authorityFolder, names, days } = options;
+  const { folder: directory, authorityFolder, names, days } = options;
   if (names.length === 0)
     throw new UsageError(
       'no server names were given',
@@ -43,7 +43,7 @@ export async function writeClusterSecrets(options: ClusterSecretsOptions): Promi
   checkKeyIsElsewhere(options);
   const texts = newSecrets();
   const files = [...SERVER_FILES, 'ca.pem', ...Object.keys(texts)];
-  const paths = files.map((file) => resolve(folder, file));
+  const paths = files.map((file) => resolve(directory, file));
   const present = paths.find((path) => existsSync(path));
   if (present !== undefined) {
     const hint = 'To replace the certificate, add --renew. For another cluster, choose another directory with --out.';
@@ -51,16 +51,19 @@ export async function writeClusterSecrets(options: ClusterSecretsOptions): Promi
   }
 
   const unwritable = (error: unknown): UsageError =>
-    new UsageError(`${folder} cannot be written: ${(error as Error).message}`, 'Choose another directory with --out.');
+    new UsageError(
+      `${directory} cannot be written: ${(error as Error).message}`,
+      'Choose another directory with --out.',
+    );
   const { makePrivateDirectory } = await import('@zkl/client-sdk/backup');
-  await makePrivateDirectory(folder).catch((error: unknown) => Promise.reject(unwritable(error)));
+  await makePrivateDirectory(directory).catch((error: unknown) => Promise.reject(unwritable(error)));
   const authority = authorityFilesIn(authorityFolder);
   if (![authority.certFile, authority.keyFile].some(existsSync)) await writeAuthority({ folder: authorityFolder });
-  await writeCertificate({ ...SERVER, folder, authority, names, days });
+  await writeCertificate({ ...SERVER, folder: directory, authority, names, days });
   try {
-    await writeFile(join(folder, 'ca.pem'), await readFile(authority.certFile), { flush: true });
+    await writeFile(join(directory, 'ca.pem'), await readFile(authority.certFile), { flush: true });
     for (const [file, text] of Object.entries(texts))
-      await writeFile(join(folder, file), `${text}\n`, { flag: 'wx', mode: 0o600, flush: true });
+      await writeFile(join(directory, file), `${text}\n`, { flag: 'wx', mode: 0o600, flush: true });
   } catch (error) {
     await Promise.allSettled(paths.map((path) => rm(path)));
     throw unwritable(error);
@@ -75,8 +78,8 @@ export async function writeClusterSecrets(options: ClusterSecretsOptions): Promi
  * @throws UsageError, CertificateError
  */
 export async function renewClusterCertificate(options: ClusterSecretsOptions): Promise<readonly string[]> {
-  const { folder, authorityFolder, days } = options;
-  const [certFile, caFile] = [resolve(folder, 'server.pem'), resolve(folder, 'ca.pem')];
+  const { folder: directory, authorityFolder, days } = options;
+  const [certFile, caFile] = [resolve(directory, 'server.pem'), resolve(directory, 'ca.pem')];
   if (!existsSync(certFile))
     throw new UsageError(`there is no ${certFile} to renew`, 'Specify the secrets directory with --out.');
   checkKeyIsElsewhere(options);
@@ -92,15 +95,15 @@ export async function renewClusterCertificate(options: ClusterSecretsOptions): P
       hint,
     );
   const names = options.names.length > 0 ? options.names : ((await describeCertificates(certFile))[0]?.names ?? []);
-  await writeCertificate({ ...SERVER, folder, authority, names, days, force: true });
+  await writeCertificate({ ...SERVER, folder: directory, authority, names, days, force: true });
   return SERVER_FILES;
 }
 
-function checkKeyIsElsewhere({ folder, authorityFolder }: ClusterSecretsOptions): void {
-  const isWithin = join(realPath(authorityFolder), sep).startsWith(join(realPath(folder), sep));
-  if (!isWithin && !existsSync(authorityFilesIn(folder).keyFile)) return;
+function checkKeyIsElsewhere({ folder: directory, authorityFolder }: ClusterSecretsOptions): void {
+  const isWithin = join(realPath(authorityFolder), sep).startsWith(join(realPath(directory), sep));
+  if (!isWithin && !existsSync(authorityFilesIn(directory).keyFile)) return;
   throw new UsageError(
-    `the CA's key would be inside ${resolve(folder)}, which is copied to the servers; nothing was written`,
+    `the CA's key would be inside ${resolve(directory)}, which is copied to the servers; nothing was written`,
     'Keep ca.key in a directory outside --out, and specify that directory with --authority.',
   );
 }

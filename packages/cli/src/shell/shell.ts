@@ -4,19 +4,19 @@ import type { Connection, Context, ShellControl, WorkingDirectory } from '../fra
 import { requireDashes } from '../framework/arguments/dropped-dashes.js';
 import { type Invocation, parseInvocation } from '../framework/arguments/parse-invocation.js';
 import { requireText, textLines } from '../input/text-lines.js';
-import { showName } from '../output/format-value.js';
+import { escapeName } from '../output/format-value.js';
 import { EXIT_FAILED, EXIT_INTERRUPTED, EXIT_OK, EXIT_UNKNOWN, UsageError } from '../output/explain-error.js';
 import type { Output } from '../output/output.js';
 import { AbovePrompt } from './output-above-prompt.js';
 import { complete } from './complete.js';
 import { appendHistory, HISTORY_LINES_MAX, loadHistory } from './history-file.js';
-import { Jobs } from '../framework/background-jobs.js';
+import { BackgroundJobs } from '../framework/background-jobs.js';
 import { PendingCommand } from './pending-command.js';
 import { isUp } from './pinned-server.js';
 import { runCommand } from './run-invocation.js';
 import { showError } from '../output/show-error.js';
 import { refuseUnquotedJson, splitWords } from '../input/split-words.js';
-import { TypedLines } from './terminal-lines.js';
+import { TerminalLines } from './terminal-lines.js';
 
 /** Options of {@link runShell}. */
 export interface ShellOptions {
@@ -53,8 +53,8 @@ const gravest = [EXIT_UNKNOWN, EXIT_INTERRUPTED, EXIT_FAILED];
 class Shell {
   readonly #options: ShellOptions;
   readonly #lines: string[];
-  readonly #typed: TypedLines | undefined;
-  readonly #jobs: Jobs;
+  readonly #typed: TerminalLines | undefined;
+  readonly #jobs: BackgroundJobs;
   readonly #codes = new Set<number>();
   readonly #directory: WorkingDirectory = { current: '/', previous: undefined };
   #abort: AbortController | undefined;
@@ -67,7 +67,7 @@ class Shell {
     this.#pinned = options.connection.settings.server;
     const { input, screen, interactive, output, table, connection } = options;
     if (interactive) {
-      this.#typed = new TypedLines({
+      this.#typed = new TerminalLines({
         input,
         screen,
         history: lines,
@@ -78,7 +78,7 @@ class Shell {
     }
     const above = new AbovePrompt(screen, () => this.#typed?.editor);
     const aside = interactive ? output.to({ out: above, error: above }) : output;
-    this.#jobs = new Jobs(aside, (code) => this.#note(code));
+    this.#jobs = new BackgroundJobs(aside, (code) => this.#note(code));
   }
 
   async run(): Promise<number> {
@@ -94,7 +94,7 @@ class Shell {
     return interactive ? EXIT_OK : (gravest.find((code) => this.#codes.has(code)) ?? EXIT_OK);
   }
 
-  async #runTyped(typed: TypedLines): Promise<void> {
+  async #runTyped(typed: TerminalLines): Promise<void> {
     const pending = new PendingCommand();
     const discard = (): string => {
       pending.discard();
@@ -244,7 +244,7 @@ class Shell {
   #promptText(): string {
     const where = this.#pinned === undefined ? '' : `(server ${this.#pinned})`;
     const { current } = this.#directory;
-    const directory = current === '/' ? '' : ` ${showName(current)}`;
+    const directory = current === '/' ? '' : ` ${escapeName(current)}`;
     return `${this.#options.output.style.strong('zkl')}${where}${directory}> `;
   }
 

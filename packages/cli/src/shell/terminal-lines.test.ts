@@ -2,12 +2,12 @@ import { PassThrough } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
 import { stripVTControlCharacters } from 'node:util';
 import { expect, test } from 'vitest';
-import { TypedLines } from './terminal-lines.js';
+import { TerminalLines } from './terminal-lines.js';
 
 function setUp() {
   const [input, screen] = [new PassThrough(), new PassThrough()];
   let interrupts = 0;
-  const lines = new TypedLines({
+  const lines = new TerminalLines({
     input,
     screen,
     history: ['first', 'second'],

@@ -4,7 +4,7 @@ import { forgetRows, type LineEditor } from './output-above-prompt.js';
 import type { Completion } from './complete.js';
 import { HISTORY_LINES_MAX } from './history-file.js';
 
-/** Options of {@link TypedLines}. */
+/** Options of {@link TerminalLines}. */
 export interface TerminalOptions {
   readonly input: NodeJS.ReadableStream;
   readonly screen: NodeJS.WritableStream;
@@ -20,7 +20,7 @@ export interface TerminalOptions {
  * running is buffered and not echoed, so that it does not mix with the command's output. It appears
  * at the following prompts, one line per prompt.
  */
-export class TypedLines {
+export class TerminalLines {
   readonly #screen: NodeJS.WritableStream;
   readonly #editor: Interface;
   readonly #echo: Echo;

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Client, ClusterMembers, ServerStatus, ZklError } from '@zkl/client-sdk';
-import { partsOf, witnessOfLeader } from '@zkl/client-sdk/internal';
+import { errorPartsOf, witnessOfLeader } from '@zkl/client-sdk/internal';
 import {
   readDataFacts,
   readOverview,
@@ -64,7 +64,7 @@ export async function readStatus(client: Client, options: ReadStatusOptions): Pr
   const rowOf = async (report: (typeof reports)[number]): Promise<ServerRow> => {
     const { address, serverId: id } = report;
     if (report.kind === 'failed') {
-      const { variant, hint, message } = partsOf(report.error);
+      const { variant, hint, message } = errorPartsOf(report.error);
       const isTokenWithheld = variant === 'clearText';
       const isAtConnectionLimit = report.error.code === 'TOO_MANY_CONNECTIONS';
       const limit = { isAtConnectionLimit, limitHint: isAtConnectionLimit ? (hint ?? message) : undefined };

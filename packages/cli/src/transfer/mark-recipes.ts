@@ -9,7 +9,7 @@ import {
   isRecipeParent,
   LAYOUTS,
   listChanges,
-  type Policy,
+  type UndoPolicy,
 } from '@zkl/client-sdk/internal';
 import { callOptions, type Context } from '../framework/context.js';
 import { isCopiedItem } from './copied-items.js';
@@ -85,7 +85,7 @@ export async function markRecipes(
         if (entry.wasSet && nameOf(path) === INSTANCES) started.add(parentOf(path));
         if (entry.ephemeral || isSetting(path, entry, currentParent)) return;
         for (const { recipe, layout } of RECIPES) {
-          layout(path, entry, (marked: string, policy: Policy) => {
+          layout(path, entry, (marked: string, policy: UndoPolicy) => {
             if (recipe === 'schedule') ofJobs.add(marked);
             // A `token` that the input has too does not make its parent a fenced value.
             if (wanted === undefined || policy.kind !== 'latest' || !policy.isOverlay) add(marked, recipe);

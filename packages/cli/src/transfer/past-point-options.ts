@@ -2,11 +2,11 @@
 import { isZklError } from '@zkl/client-sdk';
 import { type ChangeListing, listChanges } from '@zkl/client-sdk/internal';
 import type { Until } from '@zkl/server/backup';
-import { clockProblem, readMoment } from '@zkl/server/internal/moment';
+import { clockProblem, parseZxidOrTime } from '@zkl/server/internal/moment';
 import { counterOf, epochOf, formatZxid, hexZxid } from '../base/format-zxid.js';
 import { callOptions, type Context } from '../framework/context.js';
 import type { TypedZxid } from '../framework/arguments/option-parsers.js';
-import { showName } from '../output/format-value.js';
+import { escapeName } from '../output/format-value.js';
 import { UsageError } from '../output/explain-error.js';
 
 /** For a text such as `9:30`, `ambiguity` is the error to throw unless that write exists. */
@@ -15,8 +15,8 @@ export type GivenMoment = Until & { readonly ambiguity?: UsageError };
 /** Parses a zxid or a time. @throws UsageError */
 export function parseMoment(option: string, text: string): GivenMoment {
   const refusal = (problem: string): UsageError =>
-    new UsageError(`${option} ${showName(text)}: ${problem}`, '`history <path> -R` lists zxids and times.');
-  const read = readMoment(text, Date.now());
+    new UsageError(`${option} ${escapeName(text)}: ${problem}`, '`history <path> -R` lists zxids and times.');
+  const read = parseZxidOrTime(text, Date.now());
   if ('problem' in read) throw refusal(read.problem);
   if ('timeMs' in read) return read;
   const zxid = { epoch: epochOf(read.zxid), counter: counterOf(read.zxid) };

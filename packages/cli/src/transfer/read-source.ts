@@ -1,6 +1,6 @@
 import { findPathProblem } from '@zkl/client-sdk/inspect';
 import { callOptions, type Context } from '../framework/context.js';
-import { showName } from '../output/format-value.js';
+import { escapeName } from '../output/format-value.js';
 import { CommandError, missingZnodeHint, UsageError } from '../output/explain-error.js';
 import { hexZxid } from '../base/format-zxid.js';
 import { type Entry, toAbsolute } from './entry.js';
@@ -21,7 +21,7 @@ export async function readSubtree(
   root: string,
   options: Pick<SnapshotOptions, 'at' | 'withAttributes' | 'withZxids'>,
 ): Promise<Snapshot> {
-  const onProgress = progress(context.output, (count) => `read ${count} znodes of ${showName(root)}`);
+  const onProgress = progress(context.output, (count) => `read ${count} znodes of ${escapeName(root)}`);
   return readSnapshot(await context.connection.client(), root, { ...options, call: callOptions(context), onProgress });
 }
 

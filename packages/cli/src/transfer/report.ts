@@ -1,4 +1,4 @@
-import { showName } from '../output/format-value.js';
+import { escapeName } from '../output/format-value.js';
 import type { Output } from '../output/output.js';
 import { countOf } from '../output/stat.js';
 
@@ -34,7 +34,7 @@ export class Examples {
 
 /** Prints notes to standard error. With `--json` they belong in the result instead. */
 export function showNotes(output: Output, notes: readonly string[]): void {
-  for (const note of notes) output.note(`${output.style.warn('note')}  ${showName(note)}`);
+  for (const note of notes) output.note(`${output.style.warn('note')}  ${escapeName(note)}`);
 }
 
 /** Joins the pieces of some lines, so that a million of them do not cost a million system calls. */

@@ -1,5 +1,5 @@
 import type { structuredPatch } from 'diff';
-import { asText, jsonText, jsonValue, showName, showValue } from '../output/format-value.js';
+import { asText, jsonText, jsonValue, escapeName, formatValue } from '../output/format-value.js';
 import type { Output } from '../output/output.js';
 import type { Style } from '../output/style.js';
 import type { Step } from './plan.js';
@@ -23,7 +23,7 @@ export function* writtenLines(
   for (const { kind, path } of writes) {
     if (json) yield `${jsonText({ ok: true, change: kind, path })}\n`;
     else if (++count > limit) return yield `${style.quiet('...')}\n`;
-    else yield `${style.good(DONE[kind]!)} ${showName(path)}\n`;
+    else yield `${style.good(DONE[kind]!)} ${escapeName(path)}\n`;
   }
 }
 
@@ -39,7 +39,7 @@ export async function diffLines(
     for (const { kind, path, wanted, current, next } of writes) {
       if (kind === 'advance') {
         const object = { ok: true, change: kind, path, sequence: next };
-        yield `${json ? jsonText(object) : style.strong(`advance ${showName(path)} to sequence number ${next}`)}\n`;
+        yield `${json ? jsonText(object) : style.strong(`advance ${escapeName(path)} to sequence number ${next}`)}\n`;
         continue;
       }
       const [before, after] = [current && (current.data ?? null), wanted && (wanted.data ?? null)];
@@ -48,7 +48,7 @@ export async function diffLines(
         yield `${jsonText({ ok: true, change: kind, path, ...values })}\n`;
         continue;
       }
-      yield `${style.strong(`${kind} ${showName(path)}`)}\n`;
+      yield `${style.strong(`${kind} ${escapeName(path)}`)}\n`;
       if (withValues) for (const line of compare(before, after, patch)) yield `  ${paint(line, style)}\n`;
     }
   })();
@@ -69,13 +69,13 @@ function compare(before: Value, after: Value, patch: typeof structuredPatch): st
       : undefined;
   if (hunks === undefined) {
     return [
-      ...(before === undefined ? [] : [`-${showValue(before)}`]),
-      ...(after === undefined ? [] : [`+${showValue(after)}`]),
+      ...(before === undefined ? [] : [`-${formatValue(before)}`]),
+      ...(after === undefined ? [] : [`+${formatValue(after)}`]),
     ];
   }
   return hunks.flatMap(({ oldStart, oldLines, newStart, newLines, lines }) => [
     `@@ -${oldLines && oldStart},${oldLines} +${newLines && newStart},${newLines} @@`,
-    ...lines.map(showName),
+    ...lines.map(escapeName),
   ]);
 }
 

@@ -3,7 +3,7 @@ import type { ChangeListing } from '@zkl/client-sdk/internal';
 import { formatZxid, hexZxid } from '../base/format-zxid.js';
 import { canConfirm } from '../framework/confirm.js';
 import type { Context } from '../framework/context.js';
-import { showName } from '../output/format-value.js';
+import { escapeName } from '../output/format-value.js';
 import { commandLine } from '../framework/hints/spell-command.js';
 import { UsageError } from '../output/explain-error.js';
 import { refused } from '../transfer/errors.js';
@@ -25,7 +25,7 @@ import {
   parseAuthors,
   requireChanges,
   requireWrites,
-  undoLine,
+  undoHint,
 } from './selected-writes.js';
 import { type EarlierTree, targetOf } from './restore/target-tree.js';
 import { writeUndo } from './restore/write-undo.js';
@@ -85,7 +85,7 @@ async function takeBack(context: Context, root: string, options: UndoOptions): P
   if (until === undefined && dryRun !== true && !canConfirm(context))
     throw new UsageError(
       'without a terminal to ask on, undo requires --at; nothing was changed',
-      `Review the differences with --dry-run, then run ${undoLine(context, root, { at }, ...kept)}.`,
+      `Review the differences with --dry-run, then run ${undoHint(context, root, { at }, ...kept)}.`,
     );
   const selection = { at, to: end && earlierZxid(root, recent, end, present.zxid), by };
   const only = isRevert(selection) ? selection : undefined;
@@ -104,12 +104,12 @@ async function takeBack(context: Context, root: string, options: UndoOptions): P
   };
   output.note(
     only
-      ? `taking back the writes to ${showName(root)} with ${optionsOf(only).join(' ')}`
-      : `going back to ${showName(root)} at zxid ${formatZxid(at)}`,
+      ? `taking back the writes to ${escapeName(root)} with ${optionsOf(only).join(' ')}`
+      : `going back to ${escapeName(root)} at zxid ${formatZxid(at)}`,
   );
   using target = await targetOf(past, present, recent);
   if (!target.hasZnodes) {
-    const what = `there is no znode ${showName(root)}, and there was none at zxid ${formatZxid(at)}`;
+    const what = `there is no znode ${escapeName(root)}, and there was none at zxid ${formatZxid(at)}`;
     throw refused('NO_NODE', what, `Check the path and --at with ${commandLine(context, ['history', root])}.`);
   }
   const isPartial = target.notRestored.length > 0;

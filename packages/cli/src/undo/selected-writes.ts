@@ -29,7 +29,7 @@ export function optionsOf({ at, to, by }: Selection): string[] {
 }
 
 /** The command that takes these writes back, in backticks and ready to be pasted. */
-export function undoLine(context: Context, path: string, selection: Selection, ...options: readonly string[]): string {
+export function undoHint(context: Context, path: string, selection: Selection, ...options: readonly string[]): string {
   return commandLine(context, ['undo', path, ...optionsOf(selection), ...options]);
 }
 

@@ -7,7 +7,7 @@ import { Writable } from 'node:stream';
 import { FileTrace } from '@zkl/dev-tools/file-trace';
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { pathTarget, streamTarget, type SavedBackup, type Target } from './backup-target.js';
-import type { BackupFacts } from './download.js';
+import type { BackupMetadata } from './download.js';
 
 let folder: string;
 beforeEach(async () => void (folder = await mkdtemp(join(tmpdir(), 'zkl-keep-'))));
@@ -17,7 +17,8 @@ afterEach(() => {
   return rm(folder, { recursive: true });
 });
 
-const factsAt = (zxid: bigint, history?: string) => Promise.resolve({ clusterId: 'zkl', zxid, history } as BackupFacts);
+const factsAt = (zxid: bigint, history?: string) =>
+  Promise.resolve({ clusterId: 'zkl', zxid, history } as BackupMetadata);
 
 function save(target: Target, pages = ['new']): Promise<SavedBackup> {
   return target(async (write) => {

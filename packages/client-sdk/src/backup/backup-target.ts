@@ -4,7 +4,7 @@ import { open, readdir, realpath, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join, sep } from 'node:path';
 import { ZklError } from '../base/api/zkl-error.js';
 import { badArguments } from '../base/options/validate.js';
-import type { BackupFacts } from './download.js';
+import type { BackupMetadata } from './download.js';
 import { makePrivateDirectory } from './private-directory.js';
 import { renameFile } from './rename-file.js';
 
@@ -16,7 +16,7 @@ export interface BackupStream {
 }
 
 /** A completed backup. */
-export interface SavedBackup extends BackupFacts {
+export interface SavedBackup extends BackupMetadata {
   /** The file; undefined for a stream. */
   readonly path: string | undefined;
   /** The older backups that were deleted because of `keep`. */
@@ -25,7 +25,7 @@ export interface SavedBackup extends BackupFacts {
 
 /** Receives the bytes of one download attempt, and keeps them if the attempt succeeds. */
 export type Target = (
-  attempt: (write: (bytes: Uint8Array) => Promise<void>) => Promise<BackupFacts>,
+  attempt: (write: (bytes: Uint8Array) => Promise<void>) => Promise<BackupMetadata>,
 ) => Promise<SavedBackup>;
 
 /** A `.part` file that has not been written for this long was left behind by a killed process. */
@@ -69,16 +69,16 @@ export async function pathTarget(path: string, keep: number | undefined): Promis
   return async (attempt) => ({ ...(await saveFile(file, attempt, () => file)), path, removed: [] });
 }
 
-async function folderTarget(folder: string, keep: number | undefined): Promise<Target> {
-  await makePrivateDirectory(folder);
+async function folderTarget(directory: string, keep: number | undefined): Promise<Target> {
+  await makePrivateDirectory(directory);
   return async (attempt) => {
     // Delete only files that existed before, or two concurrent saves would delete each other's
     // file.
-    const before = new Set(keep === undefined ? [] : await readdir(folder));
-    const saved = await saveFile(join(folder, 'zkl'), attempt, (facts) => join(folder, nameOf(facts)));
+    const before = new Set(keep === undefined ? [] : await readdir(directory));
+    const saved = await saveFile(join(directory, 'zkl'), attempt, (facts) => join(directory, nameOf(facts)));
     if (keep === undefined) return { ...saved, removed: [] };
     // Always keep the new backup, even if clock skew gave other files later names.
-    const alike = await filesLike(folder, prefixOf(saved), BACKUP_ENDING);
+    const alike = await filesLike(directory, prefixOf(saved), BACKUP_ENDING);
     const others = alike.filter((path) => path !== saved.path && before.has(basename(path)));
     const removed = others
       .sort()
@@ -93,7 +93,7 @@ async function folderTarget(folder: string, keep: number | undefined): Promise<T
  * The prefix includes the cluster UUID, so that backups of a cluster that has come back empty never
  * push out the good backups of its old data.
  */
-function prefixOf({ clusterId, history = '00000000' }: BackupFacts): string {
+function prefixOf({ clusterId, history = '00000000' }: BackupMetadata): string {
   return `zkl-${clusterId}-${history.slice(0, 8)}-`;
 }
 
@@ -103,7 +103,7 @@ function byZxid(a: string, b: string): number {
   return Number(zxidOf(a) > zxidOf(b)) - Number(zxidOf(a) < zxidOf(b));
 }
 
-function nameOf(facts: BackupFacts): string {
+function nameOf(facts: BackupMetadata): string {
   const time = new Date().toISOString().replace(/[-:]|\.\d+/g, '');
   return `${prefixOf(facts)}${time}-${facts.zxid.toString(16).padStart(16, '0')}.zklb`;
 }
@@ -112,8 +112,8 @@ function nameOf(facts: BackupFacts): string {
 async function saveFile(
   stem: string,
   attempt: Parameters<Target>[0],
-  pathOf: (facts: BackupFacts) => string,
-): Promise<BackupFacts & { readonly path: string }> {
+  pathOf: (facts: BackupMetadata) => string,
+): Promise<BackupMetadata & { readonly path: string }> {
   // Ignore failures: a user may be allowed to write to the directory but not to clean it up.
   await removeAbandoned(stem).catch(() => undefined);
   const part = `${stem}.${randomBytes(6).toString('hex')}.part`;
@@ -146,16 +146,16 @@ async function removeAbandoned(stem: string): Promise<void> {
   }
 }
 
-async function filesLike(folder: string, prefix: string, ending: RegExp): Promise<string[]> {
-  const entries = await readdir(folder, { withFileTypes: true });
+async function filesLike(directory: string, prefix: string, ending: RegExp): Promise<string[]> {
+  const entries = await readdir(directory, { withFileTypes: true });
   return entries
     .filter((entry) => entry.isFile() && entry.name.startsWith(prefix) && ending.test(entry.name.slice(prefix.length)))
-    .map(({ name }) => join(folder, name));
+    .map(({ name }) => join(directory, name));
 }
 
-async function syncFolder(folder: string): Promise<void> {
+async function syncFolder(directory: string): Promise<void> {
   if (process.platform === 'win32') return;
-  const handle = await open(folder, 'r');
+  const handle = await open(directory, 'r');
   const synced = handle.sync().finally(() => handle.close());
   await synced.catch((error: NodeJS.ErrnoException) => {
     // Some network file systems cannot sync a directory.

@@ -8,7 +8,7 @@ import type { Endpoint } from '../engine/cluster/endpoint.js';
 import { historyText } from '../engine/cluster/reported-identity.js';
 
 /** The metadata of a backup. */
-export interface BackupFacts {
+export interface BackupMetadata {
   readonly clusterId: string;
   /** The cluster UUID, as 32 hexadecimal digits; undefined if the servers report none. */
   readonly history: string | undefined;
@@ -38,7 +38,7 @@ export async function download(
   endpoint: Endpoint,
   write: (bytes: Uint8Array) => Promise<void>,
   { fresh, onBegun, ...options }: CallOptions & { readonly fresh: boolean; readonly onBegun: () => void },
-): Promise<BackupFacts> {
+): Promise<BackupMetadata> {
   const question = { method: BackupService.method.backup, isNew: true, result: (reply: BackupResponse) => reply };
   const ask = (request: MessageInitShape<typeof BackupRequestSchema>, call = options): Promise<BackupResponse> =>
     access.ask(endpoint, { ...question, request: () => request }, call);

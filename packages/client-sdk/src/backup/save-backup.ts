@@ -3,7 +3,7 @@ import type { Client } from '../client/api/client.js';
 import { isZklError } from '../base/api/zkl-error.js';
 import { checkSetupArguments, checkCallOptions } from '../base/options/call-arguments.js';
 import type { Endpoint } from '../engine/cluster/endpoint.js';
-import { badArguments, flag, show, wholeNumber } from '../base/options/validate.js';
+import { badArguments, flag, describeValue, integerOption } from '../base/options/validate.js';
 import { BackupServers } from './backup-servers.js';
 import { pathTarget, streamTarget, type BackupStream, type SavedBackup, type Target } from './backup-target.js';
 import { download } from './download.js';
@@ -65,11 +65,11 @@ export async function saveBackup(
 }
 
 function targetOf(to: string | BackupStream, { keep, signal }: SaveBackupOptions): Target | Promise<Target> {
-  wholeNumber('keep', keep, 1, Number.MAX_SAFE_INTEGER, 1);
+  integerOption('keep', keep, 1, Number.MAX_SAFE_INTEGER, 1);
   if (typeof to === 'string' && to !== '') return pathTarget(to, keep ?? undefined);
   if (typeof to === 'string' || typeof (to as Partial<BackupStream> | undefined)?.write !== 'function') {
     throw badArguments(
-      `Invalid backup destination: ${show(to)}`,
+      `Invalid backup destination: ${describeValue(to)}`,
       'Pass a file path, a directory path or a writable stream',
     );
   }

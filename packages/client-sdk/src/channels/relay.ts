@@ -68,7 +68,8 @@ export class Relay {
     const attempt = (): void => {
       const endpoint = this.#pick(tried);
       if (endpoint === undefined) return listener.onEnd('lost');
-      if (performance.now() - endpoint.first.heardAtMs > SILENCE_MS) endpoint.first.channel.probe(PING_TIMEOUT_MS);
+      if (performance.now() - endpoint.first.lastResponseAtMs > SILENCE_MS)
+        endpoint.first.channel.probe(PING_TIMEOUT_MS);
       stream = endpoint.first.channel.openStream!(method, {
         onMessage: (message) => {
           endpoint.first.answered();

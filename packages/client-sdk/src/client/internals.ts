@@ -15,8 +15,8 @@ export const RELEASE = '0.13';
  * because a bundler may load one release twice.
  */
 export const INTERNALS: unique symbol = Symbol.for('zkl.internals');
-/** The key of {@link Revealing}'s callback. */
-export const REVEAL: unique symbol = Symbol.for('zkl.reveal');
+/** The key of {@link OnInternalsOption}'s callback. */
+export const ON_INTERNALS: unique symbol = Symbol.for('zkl.reveal');
 
 /** All that recipes and adapters use of a client or session, apart from its public calls. */
 export interface Internals {
@@ -53,9 +53,9 @@ export interface SessionInternals {
 }
 
 /** Options of `session` or `create`, with which a recipe finds the client behind a wrapper. */
-export interface Revealing {
+export interface OnInternalsOption {
   /** Called before anything is sent. If it throws, the call rejects. */
-  readonly [REVEAL]?: (internals: Internals) => void;
+  readonly [ON_INTERNALS]?: (internals: Internals) => void;
 }
 
 /** @param alsoStalledBy - The reason why a call that does not use `caller` makes no progress. */

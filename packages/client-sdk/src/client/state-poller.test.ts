@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { makeError } from '../base/api/zkl-error.js';
 import type { ClientState } from './api/client.js';
-import { Presence } from './state-poller.js';
+import { StatePoller } from './state-poller.js';
 import { Diagnostics } from '../engine/shared/diagnostics.js';
 
 beforeEach(() => void vi.useFakeTimers());
@@ -22,7 +22,7 @@ function start() {
     });
     return new Promise((_, reject) => setTimeout(() => reject(error), answer === undefined ? 5_000 : 10));
   };
-  const presence = new Presence(
+  const presence = new StatePoller(
     ask,
     () => cluster.isLed,
     () => cluster.isTransferring,

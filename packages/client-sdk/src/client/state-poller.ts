@@ -21,7 +21,7 @@ const RETRY_MS = 250;
  * the state. An open connection would prove less: the servers may have lost their quorum, and a
  * connection that died silently looks open for hours.
  */
-export class Presence {
+export class StatePoller {
   readonly #ask: () => Promise<unknown>;
   readonly #isLed: () => boolean;
   readonly #isTransferring: (ageMs: number) => boolean;

@@ -23,14 +23,14 @@ import type { ServerInfo } from '../base/api/cluster-results.js';
 import { Cluster } from './calls/cluster.js';
 import { ClusterAccess } from '../engine/cluster-access.js';
 import type { Streaming } from '../engine/streaming.js';
-import { createInternals, INTERNALS, REVEAL, type Internals, type Revealing } from './internals.js';
-import { Presence } from './state-poller.js';
+import { createInternals, INTERNALS, ON_INTERNALS, type Internals, type OnInternalsOption } from './internals.js';
+import { StatePoller } from './state-poller.js';
 import { Register } from './calls/register.js';
 import { ZklCalls } from './calls/zkl-calls.js';
 import { closedError } from '../engine/work/drain.js';
 import { Listeners } from '../engine/shared/listeners.js';
 import { withResolvers } from '../base/promises/with-resolvers.js';
-import { INTERNAL_CALL } from '../base/call-markers/internal-call.js';
+import { IGNORED_BY_HANDOVERS } from '../base/call-markers/internal-call.js';
 
 /**
  * How long `close` waits for the sessions to close, in milliseconds. After that they are left to
@@ -46,7 +46,7 @@ export class ZklClient extends ZklCalls implements Client {
   protected readonly caller: Caller;
   readonly #clusterAccess: ClusterAccess;
   protected readonly sessions = new Set<ZklSession>();
-  readonly #presence: Presence;
+  readonly #presence: StatePoller;
   readonly #historyListeners: Listeners<[HistoryChange]>;
   /** The caller that polls the cluster's availability. */
   #asker: Caller | undefined;
@@ -70,7 +70,7 @@ export class ZklClient extends ZklCalls implements Client {
     this.cluster = new Cluster(this.#clusterAccess);
     // Long enough to fail over from one silent server to another.
     const timeoutMs = Math.min(TIMEOUT_MS_MAX, options.attemptTimeoutMs * 2 + 1_000);
-    this.#presence = new Presence(
+    this.#presence = new StatePoller(
       () => this.#askMajority({ timeoutMs }),
       () => this.#clusterAccess.router.leaderId !== 0,
       (ageMs) => this.#asker!.pipeline.isTransferring(ageMs),
@@ -96,7 +96,7 @@ export class ZklClient extends ZklCalls implements Client {
 
   async session(options: SessionOptions = {}, extra?: unknown): Promise<Session> {
     checkArguments('session(options)', options, extra);
-    (options as Revealing | null)?.[REVEAL]?.(this[INTERNALS]);
+    (options as OnInternalsOption | null)?.[ON_INTERNALS]?.(this[INTERNALS]);
     if (!this.#mayOpenSessions) throw closedError();
     this.#opener ??= new Caller(this.#clusterAccess, 'sessions');
     const session = await openSession(this.#opener, options, (ended) => this.sessions.delete(ended));
@@ -206,7 +206,7 @@ export class ZklClient extends ZklCalls implements Client {
     const timer = setTimeout(() => {
       for (const session of sessions) session.abandon();
     }, SESSIONS_CLOSE_MS);
-    await Promise.allSettled(sessions.map((session) => session.close(INTERNAL_CALL)));
+    await Promise.allSettled(sessions.map((session) => session.close(IGNORED_BY_HANDOVERS)));
     clearTimeout(timer);
   }
 }

@@ -9,8 +9,8 @@ import type { DescMessage } from '@bufbuild/protobuf';
 import { ClusterService, type Member } from '@zkl/protocol/lean';
 import { CallContext } from '../transport/errors/call-context.js';
 import { attemptsOfRead, interruptedError } from '../transport/errors/call-failure.js';
-import { CallRun, type CallRunOptions } from './cluster/unary-call.js';
-import type { Question, ReplyView } from './cluster/unary-request.js';
+import { UnaryCall, type UnaryCallOptions } from './cluster/unary-call.js';
+import type { UnaryRequest, ReplyView } from './cluster/unary-request.js';
 import type { OpenChannel } from '../transport/channel/channel.js';
 import type { CallOptions } from '../base/api/call-options.js';
 import { requireTimeout, type ResolvedOptions } from './shared/resolve-options.js';
@@ -107,35 +107,38 @@ export class ClusterAccess {
   }
 
   /** Sends a unary request, and fails over until a server responds. */
-  read<I extends DescMessage, O extends DescMessage, T>(question: Question<I, O, T>, options: CallOptions): Promise<T> {
+  read<I extends DescMessage, O extends DescMessage, T>(
+    question: UnaryRequest<I, O, T>,
+    options: CallOptions,
+  ): Promise<T> {
     return this.#observed(question, options, async (context) => {
       const route = this.#routeOf(question.route ?? { kind: 'any' });
       if (route.kind === 'server' && this.router.byServerId(route.serverId) === undefined) {
         await this.#find(route.serverId, context);
       }
-      return new CallRun({ ...question, route }, context, this.#runOptions()).run();
+      return new UnaryCall({ ...question, route }, context, this.#runOptions()).run();
     });
   }
 
   /** Like `read`, for the client's own requests, which telemetry does not count as calls. */
   askLeader<I extends DescMessage, O extends DescMessage, T>(
-    question: Question<I, O, T>,
+    question: UnaryRequest<I, O, T>,
     options: CallOptions,
   ): Promise<T> {
     const routed = { ...question, route: this.#routeOf({ kind: 'leader' }) };
-    return this.#within(undefined, options, (context) => new CallRun(routed, context, this.#runOptions()).run());
+    return this.#within(undefined, options, (context) => new UnaryCall(routed, context, this.#runOptions()).run());
   }
 
   /** Sends a unary request to one server, without retries. */
   ask<I extends DescMessage, O extends DescMessage, T>(
     endpoint: Endpoint,
-    question: Omit<Question<I, O, T>, 'route'>,
+    question: Omit<UnaryRequest<I, O, T>, 'route'>,
     options: CallOptions,
   ): Promise<T> {
     // An unknown endpoint may belong to a different cluster, so learn nothing from its response.
     const isForeign = !this.router.endpoints.includes(endpoint);
     const shared = { ...this.#runOptions(), ...(isForeign && { onView: () => true }) };
-    return this.#observed(question, options, (context) => new CallRun(question, context, shared).askOnce(endpoint));
+    return this.#observed(question, options, (context) => new UnaryCall(question, context, shared).askOnce(endpoint));
   }
 
   /**
@@ -199,7 +202,7 @@ export class ClusterAccess {
     return { kind: 'server', serverId: this.#pinned };
   }
 
-  #runOptions(): CallRunOptions {
+  #runOptions(): UnaryCallOptions {
     return {
       router: this.router,
       clusterUuids: this.clusterUuids,
@@ -240,7 +243,7 @@ export class ClusterAccess {
   /** Asks any server, even if the client is pinned, because the pinned server may be down. */
   async #listMembers(context: CallContext): Promise<readonly Member[]> {
     const method = ClusterService.method.listMembers;
-    const list = await new CallRun({ method, result: (reply) => reply }, context, this.#runOptions()).run();
+    const list = await new UnaryCall({ method, result: (reply) => reply }, context, this.#runOptions()).run();
     this.router.learnMembers(list);
     return list.members;
   }

@@ -1,6 +1,6 @@
 import { getEventListeners } from 'node:events';
 import { describe, expect, it, vi } from 'vitest';
-import { INTERNAL_CALL } from '../base/call-markers/internal-call.js';
+import { IGNORED_BY_HANDOVERS } from '../base/call-markers/internal-call.js';
 import { INTERNALS } from '../client/internals.js';
 import { startScripted, startScriptedSession, track, trackWatch } from '../testing/scripted-cluster.js';
 import { ABSENT, advance, DELETED, WATCHING } from '../testing/scripted-stream.js';
@@ -20,7 +20,7 @@ describe('a handover waits', () => {
     const { cluster, client, handover, timeouts } = await start();
     const { signal } = new AbortController();
     track(client.exists('/read'));
-    track(client.delete('/internal', INTERNAL_CALL));
+    track(client.delete('/internal', IGNORED_BY_HANDOVERS));
     expect(handover.untilWritten('/lock')).toBeUndefined();
     track(client.delete('/earlier'));
     const wait = track(handover.untilWritten('/lock', { signal, withinMs: 500 }));

@@ -63,7 +63,7 @@ interface UnsentWrite {
 
 /**
  * The waits of one client or session. Each is undefined if there is nothing to wait for, so that
- * the call behind it keeps its place among the caller's other calls. None rejects.
+ * the call behind it keeps its position among the caller's other calls. None rejects.
  */
 export class Handover {
   readonly #limitMs: number;
@@ -134,7 +134,7 @@ export class Handover {
 
   /**
    * Makes the next writes of the caller follow the exclusions of the writes that other streams have
-   * given up. They wait in their stream, so they keep their place among the caller's calls.
+   * given up. They wait in their stream, so they keep their position among the caller's calls.
    */
   followAbandonedWrites(path: string | undefined): void {
     const { exclusions, progress } = this.#caller.pipeline;

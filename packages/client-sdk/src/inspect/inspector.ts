@@ -15,7 +15,7 @@ import type { Caller } from '../engine/caller.js';
 import type { ClusterAccess } from '../engine/cluster-access.js';
 import { requireHeader } from '../engine/cluster/unary-request.js';
 import { fieldsOf } from '../engine/codec/cluster-codec.js';
-import { badArguments, flag, show, wholeNumber, zxid } from '../base/options/validate.js';
+import { badArguments, flag, describeValue, integerOption, zxid } from '../base/options/validate.js';
 import { onAbort } from '../base/signals/on-abort.js';
 import { toClientList, type ClientList } from './clients.js';
 import type { AttributesPage, ListAttributesOptions, Overview, ZnodeDescription } from './overview-types.js';
@@ -104,16 +104,17 @@ export class Inspector {
     checkCallOptions('listSessions', options, ['sessionIds', 'pageSize', 'cursor', 'ephemeralsMax']);
     const { sessionIds } = options;
     if (sessionIds !== undefined && !Array.isArray(sessionIds))
-      throw badArguments(`Invalid sessionIds: ${show(sessionIds)}`, 'Pass an array');
+      throw badArguments(`Invalid sessionIds: ${describeValue(sessionIds)}`, 'Pass an array');
     // Each server orders its sessions differently, so a cursor names the server that it is from.
     const cursor = /^(?:(\d{1,10}):(\d{1,9}))?$/.exec(text('cursor', options.cursor));
-    if (cursor === null) throw badArguments(`Invalid cursor: ${show(options.cursor)}`, 'Pass the `next` of a page');
+    if (cursor === null)
+      throw badArguments(`Invalid cursor: ${describeValue(options.cursor)}`, 'Pass the `next` of a page');
     const request = {
       // An empty list would mean all sessions, and no session has the id 0.
       sessionIds: sessionIds?.length === 0 ? [0n] : Array.from(sessionIds ?? [], requireSessionId),
-      pageSize: wholeNumber('pageSize', options.pageSize, 1, 500, 100),
+      pageSize: integerOption('pageSize', options.pageSize, 1, 500, 100),
       cursor: Number(cursor[2] ?? 0),
-      ephemeralsMax: wholeNumber('ephemeralsMax', options.ephemeralsMax, 0, 1_000, 3),
+      ephemeralsMax: integerOption('ephemeralsMax', options.ephemeralsMax, 0, 1_000, 3),
     };
     const from = Number(cursor[1] ?? 0);
     const isKnown = this.#access.router.byServerId(from) !== undefined;
@@ -153,11 +154,11 @@ export class Inspector {
     checkCallOptions('listLocks', options, ['contended', 'contains', 'pageSize', 'cursor', 'entriesMax']);
     const request = {
       path: this.#caller.rooted(path),
-      pageSize: wholeNumber('pageSize', options.pageSize, 1, 200, 50),
+      pageSize: integerOption('pageSize', options.pageSize, 1, 200, 50),
       cursor: text('cursor', options.cursor),
       contended: flag('contended', options.contended, false),
       contains: text('contains', options.contains),
-      entriesMax: wholeNumber('entriesMax', options.entriesMax, 1, 250, 10),
+      entriesMax: integerOption('entriesMax', options.entriesMax, 1, 250, 10),
     };
     const result = (reply: ListLocksResponse): LockPage => this.#toLockPage(reply);
     return this.#access.read({ method: listLocks, isNew: true, path, request: () => request, result }, options);
@@ -231,7 +232,8 @@ export class Inspector {
   async endSessions(sessionIds: readonly bigint[], options: EndSessionOptions = {}): Promise<number> {
     checkArguments('endSessions(sessionIds, options)', options, arguments[2]);
     checkCallOptions('endSessions', options, ['onProgress']);
-    if (!Array.isArray(sessionIds)) throw badArguments(`Invalid sessionIds: ${show(sessionIds)}`, 'Pass an array');
+    if (!Array.isArray(sessionIds))
+      throw badArguments(`Invalid sessionIds: ${describeValue(sessionIds)}`, 'Pass an array');
     const left = new Set(Array.from(sessionIds, requireSessionId));
     const existed = new Set<bigint>();
     let history = this.#access.clusterUuids.id;
@@ -328,12 +330,15 @@ function asUnknown(error: unknown): unknown {
 
 function requireSessionId(id: unknown): bigint {
   if (typeof id === 'bigint' && id === BigInt.asUintN(64, id)) return id;
-  throw badArguments(`Invalid session id: ${show(id)}`, 'Pass a bigint, such as the `ephemeralOwner` of a stat');
+  throw badArguments(
+    `Invalid session id: ${describeValue(id)}`,
+    'Pass a bigint, such as the `ephemeralOwner` of a stat',
+  );
 }
 
 function text(name: string, value: unknown = ''): string {
   if (typeof value === 'string') return value;
-  throw badArguments(`Invalid ${name}: ${show(value)}`, 'Pass a string');
+  throw badArguments(`Invalid ${name}: ${describeValue(value)}`, 'Pass a string');
 }
 
 /** Resolves early if the signal is aborted. The next request then reports the abort. */

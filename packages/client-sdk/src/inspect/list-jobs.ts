@@ -5,7 +5,7 @@ import type { CallOptions, ReadOptions } from '../base/api/call-options.js';
 import type { Client } from '../client/api/client.js';
 import type { Caller } from '../engine/caller.js';
 import { readJob, SCHEDULES_PATH } from '../recipes/schedule/record/job-znodes.js';
-import { statusOf, type JobStatus } from '../recipes/schedule/admin/job-status.js';
+import { jobStatusOf, type JobStatus } from '../recipes/schedule/admin/job-status.js';
 
 /** How many jobs are read concurrently. */
 const READS_MAX = 100;
@@ -36,7 +36,7 @@ export async function listJobs(
   const read = async (path: string): Promise<JobListing['jobs']> => {
     const znodes = await readJob(client, path, options);
     const name = path.startsWith(prefix) ? path.slice(prefix.length) : path;
-    return znodes === undefined ? [] : [{ ...statusOf(name, path, znodes, now()), path }];
+    return znodes === undefined ? [] : [{ ...jobStatusOf(name, path, znodes, now()), path }];
   };
   const found: JobListing['jobs'][] = [];
   while (paths.length > 0) found.push(...(await Promise.all(paths.splice(0, READS_MAX).map(read))));

@@ -1,7 +1,7 @@
 import { MemberRole } from '@zkl/protocol/lean';
 import type { MemberReport, OverviewResponse } from '@zkl/protocol/lean-inspect';
 import type { LevelMember, Member, ServerStatus } from '../base/api/cluster-results.js';
-import { GarbledReply, requireHeader } from '../engine/cluster/unary-request.js';
+import { MalformedReply, requireHeader } from '../engine/cluster/unary-request.js';
 import { fieldsOf, toClusterMembers, toServerRole, toServerStatus } from '../engine/codec/cluster-codec.js';
 import { toClusterLevel } from '../engine/codec/level-codec.js';
 import { clockNotes } from './clock-notes.js';
@@ -10,7 +10,7 @@ import type { Finding } from './problems/facts.js';
 import { securityNotes } from './security-notes.js';
 
 export function toOverview(reply: OverviewResponse): Overview {
-  if (reply.memberList === undefined) throw new GarbledReply('The reply has no member list');
+  if (reply.memberList === undefined) throw new MalformedReply('The reply has no member list');
   const list = toClusterMembers(reply.memberList);
   const level = toClusterLevel(reply);
   const members = list.members.map((member) =>

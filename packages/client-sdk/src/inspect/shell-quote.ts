@@ -5,7 +5,7 @@ export const INVISIBLE = /([\p{C}\p{Zl}\p{Zp}]+)/u;
  * Quotes one argument. Invisible characters are written as octal escapes for `printf`. The word
  * must not contain NUL or LF, which command substitution can drop; paths never do.
  */
-export function shellWord(word: string): string {
+export function shellQuote(word: string): string {
   if (/^[\w./:@%+,-]+$/.test(word)) return word;
   const quote = (part: string, index: number): string => {
     // In fish, a backslash inside single quotes can escape the closing quote, so it goes outside.

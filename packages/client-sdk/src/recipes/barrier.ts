@@ -2,12 +2,12 @@ import type { Calls } from '../client/api/calls.js';
 import { isZklError } from '../base/api/zkl-error.js';
 import { flag, onlyKnown } from '../base/options/validate.js';
 import type { AcquireOptions } from './internal/ownership/holding.js';
-import { PATIENTLY, removeOwn, type OwnZnode } from './internal/ownership/own-znode.js';
-import { limitOf, reasonOf, untilEvent } from './internal/until-aborted.js';
+import { RECIPE_CALL_OPTIONS, removeOwn, type OwnZnode } from './internal/ownership/own-znode.js';
+import { waitLimitOf, reasonOf, untilEvent } from './internal/until-aborted.js';
 import type { WatchEvent } from '../base/api/watch.js';
 import type { CreateResult } from '../base/api/results.js';
 import { SEND_CREATE, type AnyCreate, type Send } from '../base/call-markers/send-create.js';
-import { INTERNAL_CALL } from '../base/call-markers/internal-call.js';
+import { IGNORED_BY_HANDOVERS } from '../base/call-markers/internal-call.js';
 import { afterHandovers, handOver, recipeWrite, takeOver } from './internal/handover.js';
 import { checkArguments } from '../base/options/call-arguments.js';
 import { requirePath } from '../base/options/path.js';
@@ -85,7 +85,7 @@ export class Barrier {
   /** Resolves when the barrier does not exist. */
   async wait(options: AcquireOptions = {}): Promise<void> {
     checkArguments('wait(options)', options, arguments[1]);
-    using limit = limitOf('wait', this.path, options, this.#calls, 'event');
+    using limit = waitLimitOf('wait', this.path, options, this.#calls, 'event');
     const { signal } = limit;
     await this.#untilLifted(signal);
     await takeOver(this.#calls, this.path, { signal });
@@ -95,13 +95,13 @@ export class Barrier {
     let stat;
     // The read is linearizable, so it sees any barrier that was raised before this call.
     try {
-      stat = (await this.#calls.get(this.path, { ...PATIENTLY, signal })).stat;
+      stat = (await this.#calls.get(this.path, { ...RECIPE_CALL_OPTIONS, signal })).stat;
     } catch (error) {
       if (isZklError(error, 'NO_NODE')) return;
       throw reasonOf(error, signal);
     }
     const { czxid } = stat;
-    const watch = this.#calls.watch(this.path, { ...INTERNAL_CALL, types: ['deleted'], from: czxid, signal });
+    const watch = this.#calls.watch(this.path, { ...IGNORED_BY_HANDOVERS, types: ['deleted'], from: czxid, signal });
     // A reset may show a newer barrier at the same path. Ours was lifted in that case too.
     const isLifted = (event: WatchEvent) =>
       event.type !== 'reset' || event.nodes.every((node) => node.stat.czxid !== czxid);

@@ -2,7 +2,7 @@ import { TTL_MS_MAX } from '@zkl/wire';
 import { checkArguments, checkCallOptions, copyOptions } from '../base/options/call-arguments.js';
 import type { Calls } from '../client/api/calls.js';
 import type { CallOptions } from '../base/api/call-options.js';
-import { badArguments, wholeNumber } from '../base/options/validate.js';
+import { badArguments, integerOption } from '../base/options/validate.js';
 import { createClaim } from './internal/create-claim.js';
 import { failAs } from './internal/reword-error.js';
 
@@ -54,6 +54,6 @@ export async function claim(calls: Pick<Calls, 'create'>, path: string, options:
       path,
     );
   const { keepMs, data = null, ...call } = copyOptions(options);
-  const ttlMs = wholeNumber('keepMs', keepMs, 1, TTL_MS_MAX, 1);
+  const ttlMs = integerOption('keepMs', keepMs, 1, TTL_MS_MAX, 1);
   return (await createClaim(calls, path, data, ttlMs, call).catch(failAs('claim'))).created;
 }

@@ -3,14 +3,14 @@ import { dispose, joinSignals } from '../base/signals/join-signals.js';
 import type { WatchEvent } from '../base/api/watch.js';
 import { Contender } from './lock-queue/contender.js';
 import type { AcquireOptions } from './internal/ownership/holding.js';
-import { giveBack, PATIENTLY, type OwnZnode } from './internal/ownership/own-znode.js';
+import { releaseZnode, RECIPE_CALL_OPTIONS, type OwnZnode } from './internal/ownership/own-znode.js';
 import { contenderOf } from './lock-queue/entries-ahead.js';
 import { readFront } from './lock-queue/queue-front.js';
-import { limitOf, reasonOf, untilAborted, untilEvent } from './internal/until-aborted.js';
-import { INTERNAL_CALL } from '../base/call-markers/internal-call.js';
+import { waitLimitOf, reasonOf, untilAborted, untilEvent } from './internal/until-aborted.js';
+import { IGNORED_BY_HANDOVERS } from '../base/call-markers/internal-call.js';
 import { handOver, takeOver } from './internal/handover.js';
 import { requirePath } from '../base/options/path.js';
-import { badArguments, show } from '../base/options/validate.js';
+import { badArguments, describeValue } from '../base/options/validate.js';
 import { checkArguments } from '../base/options/call-arguments.js';
 import { MEMBERS, OPEN } from './double-barrier/znode-layout.js';
 import { failAs } from './internal/reword-error.js';
@@ -67,7 +67,7 @@ export class DoubleBarrier {
     checkArguments('new DoubleBarrier(session, path, size)', undefined, arguments[3]);
     this.path = requirePath(path);
     if (!Number.isInteger(size) || size < 1)
-      throw badArguments(`Invalid size: ${show(size)}`, 'Pass an integer greater than 0');
+      throw badArguments(`Invalid size: ${describeValue(size)}`, 'Pass an integer greater than 0');
     this.#session = session;
     this.size = size;
   }
@@ -75,10 +75,10 @@ export class DoubleBarrier {
   /** Registers this participant, and waits until all participants have entered. */
   async enter(options: AcquireOptions = {}): Promise<void> {
     checkArguments('enter(options)', options, arguments[1]);
-    using limit = limitOf('enter', this.path, options, this.#session, 'event');
+    using limit = waitLimitOf('enter', this.path, options, this.#session, 'event');
     const { signal } = limit;
     const join = (): Promise<Contender> =>
-      Contender.join(this.#session, { call: 'enter', folder: this.#members, prefix: PREFIX }, signal);
+      Contender.join(this.#session, { call: 'enter', parentPath: this.#members, prefix: PREFIX }, signal);
     const own = await handOver(this.#session, this.path, join, { signal });
     using either = joinSignals([signal, this.#session.signal]);
     try {
@@ -94,16 +94,21 @@ export class DoubleBarrier {
   /** Reports that this participant is done, and waits until all participants are. */
   async leave(options: AcquireOptions = {}): Promise<void> {
     checkArguments('leave(options)', options, arguments[1]);
-    using limit = limitOf('leave', this.path, options, this.#session, 'event');
+    using limit = waitLimitOf('leave', this.path, options, this.#session, 'event');
     const { signal } = limit;
     using either = joinSignals([signal, this.#session.signal]);
     const round = this.#round;
     if (round === undefined) return;
     try {
-      const options = { ...INTERNAL_CALL, scope: 'children', types: ['deleted'], signal: either.signal } as const;
+      const options = {
+        ...IGNORED_BY_HANDOVERS,
+        scope: 'children',
+        types: ['deleted'],
+        signal: either.signal,
+      } as const;
       const watch = this.#session.watch(this.#members, options);
       using _ = { [dispose]: () => watch.close() };
-      const readyZxid = await watch.ready(PATIENTLY);
+      const readyZxid = await watch.ready(RECIPE_CALL_OPTIONS);
       round.memberZxid ??= readyZxid;
       let awaited: string | undefined;
       const isOver = async (event?: WatchEvent): Promise<boolean> => {
@@ -116,7 +121,7 @@ export class DoubleBarrier {
       if (!(await isOver())) await untilEvent(watch, isOver, signal, this.#session.signal);
       // Close the barrier for the next round. Every participant tries, and one succeeds. The delete
       // is conditional on the czxid, because the next round may already have opened it again.
-      await untilAborted(giveBack(this.#session, round.open), either.signal);
+      await untilAborted(releaseZnode(this.#session, round.open), either.signal);
       await takeOver(this.#session, this.path, { signal });
       if (this.#round === round) this.#round = undefined;
     } catch (error) {
@@ -135,7 +140,7 @@ export class DoubleBarrier {
    * has deleted this round's `open` znode before, which distinguishes it from a late participant.
    */
   async #awaited({ open, memberZxid = 0n }: Round, signal: AbortSignal): Promise<string | undefined> {
-    const call = { ...PATIENTLY, signal };
+    const call = { ...RECIPE_CALL_OPTIONS, signal };
     const { first } = await readFront(this.#session, this.#members, call);
     if (first === undefined) return undefined;
     if (first.stat.czxid <= memberZxid) return `${this.#members}/${first.name}`;
@@ -160,7 +165,7 @@ export class DoubleBarrier {
     };
     const types = ['created', 'deleted'] as const;
     const watch = this.#session.watch(this.path, {
-      ...INTERNAL_CALL,
+      ...IGNORED_BY_HANDOVERS,
       scope: 'subtree',
       types,
       from: own.czxid,
@@ -177,7 +182,7 @@ export class DoubleBarrier {
    * process that crashed before its successor joined cannot have confirmed that change.
    */
   async #tryOpen(own: Contender, signal: AbortSignal): Promise<Attendance> {
-    const [session, call] = [this.#session, { ...PATIENTLY, signal }];
+    const [session, call] = [this.#session, { ...RECIPE_CALL_OPTIONS, signal }];
     const open = this.path + OPEN;
     const [{ stat }, there] = await Promise.all([session.get(this.#members, call), session.exists(open, call)]);
     const { pzxid: seenZxid, cversion } = stat;

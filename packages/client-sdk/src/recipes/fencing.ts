@@ -3,7 +3,7 @@ import type { DataInput } from '../base/api/call-options.js';
 import { makeError, type ZklError } from '../base/api/zkl-error.js';
 import type { StepResult, Transaction } from '../base/api/transaction.js';
 import type { GetResult } from '../base/api/results.js';
-import { badArguments, show } from '../base/options/validate.js';
+import { badArguments, describeValue } from '../base/options/validate.js';
 import { decodeText } from '../engine/codec/data.js';
 import { INTERNALS } from '../client/internals.js';
 import { internalsOf } from './internal/internals-of.js';
@@ -31,7 +31,7 @@ function staleError(token: bigint, highest: bigint, path?: string): ZklError {
 function requireToken(token: unknown): bigint {
   const isInteger = typeof token === 'string' ? /^\d+$/.test(token) : Number.isInteger(token);
   if (typeof token === 'bigint' || isInteger) return BigInt(token as bigint);
-  throw badArguments(`Invalid fencing token: ${show(token)}`, 'Pass the `token` of the lock or term');
+  throw badArguments(`Invalid fencing token: ${describeValue(token)}`, 'Pass the `token` of the lock or term');
 }
 
 /**

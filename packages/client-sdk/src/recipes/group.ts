@@ -1,9 +1,9 @@
 import type { Calls } from '../client/api/calls.js';
 import type { Session } from '../client/api/session.js';
 import type { Mirror } from '../base/api/mirror.js';
-import { mirrorPatiently } from './internal/retry.js';
+import { openMirrorWithRetry } from './internal/retry.js';
 import { recipeWrite } from './internal/handover.js';
-import { withFolder } from './internal/ownership/own-znode.js';
+import { withParent } from './internal/ownership/own-znode.js';
 import { PersistentEphemeral } from './persistent-ephemeral.js';
 import type { Client } from '../client/api/client.js';
 import { isZklError } from '../base/api/zkl-error.js';
@@ -61,7 +61,7 @@ export class Group {
     checkArguments('join(session, name, data)', undefined, arguments[3]);
     const path = `${this.path}/${name}`;
     using _ = recipeWrite(session);
-    await withFolder(session, path, () => session.create(path, data, { mode: 'ephemeral' })).catch(failAs('join'));
+    await withParent(session, path, () => session.create(path, data, { mode: 'ephemeral' })).catch(failAs('join'));
   }
 
   /**
@@ -88,7 +88,7 @@ export class Group {
 
   /** Opens a view of the group that is kept up to date. Waits while the cluster is unavailable. */
   async follow(): Promise<GroupView> {
-    const mirror = await mirrorPatiently(this.#calls, this.path);
+    const mirror = await openMirrorWithRetry(this.#calls, this.path);
     return viewOf(mirror, this.path);
   }
 }

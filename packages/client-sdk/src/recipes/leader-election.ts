@@ -4,20 +4,20 @@ import type { Client } from '../client/api/client.js';
 import { decodeText } from '../engine/codec/data.js';
 import { bindContext } from '../base/runtime/async-context.js';
 import { requirePath } from '../base/options/path.js';
-import { badArguments, onlyKnown, show } from '../base/options/validate.js';
+import { badArguments, onlyKnown, describeValue } from '../base/options/validate.js';
 import { joinSignals } from '../base/signals/join-signals.js';
 import type { Session } from '../client/api/session.js';
 import type { AcquireOptions, Holding, SessionHolding } from './internal/ownership/holding.js';
 import { diagnosticsOf, drainOf } from './internal/internals-of.js';
-import { isPassing, pause, retryPause } from './internal/retry.js';
+import { isTransient, pause, createRetryDelay } from './internal/retry.js';
 import { untilFirst } from './lock-queue/contender.js';
-import { PATIENTLY } from './internal/ownership/own-znode.js';
+import { RECIPE_CALL_OPTIONS } from './internal/ownership/own-znode.js';
 import { readFront, type Entry } from './lock-queue/queue-front.js';
 import { untilAborted } from './internal/until-aborted.js';
 import { withLoopTasks, type StartBody } from '../engine/work/loop-tasks.js';
 import { Work } from '../engine/work/work.js';
 import { renewedSessions } from './internal/sessions/renewed-sessions.js';
-import { INTERNAL_CALL } from '../base/call-markers/internal-call.js';
+import { IGNORED_BY_HANDOVERS } from '../base/call-markers/internal-call.js';
 import { ELECTION_DATA } from './leader-election/znode-layout.js';
 
 export type { AcquireOptions, Holding } from './internal/ownership/holding.js';
@@ -131,7 +131,7 @@ async function untilLeading(
   options: AcquireOptions,
 ): Promise<SessionHolding> {
   // The console tells an election from a lock by the parent's data.
-  const queue = { call, folder: path, folderData: ELECTION_DATA, prefix: 'lock-', data };
+  const queue = { call, parentPath: path, parentData: ELECTION_DATA, prefix: 'lock-', data };
   return (await untilFirst(session, queue, options)).hold();
 }
 
@@ -141,10 +141,15 @@ async function* leadingEntries(
   path: string,
   signal: AbortSignal | undefined,
 ): AsyncGenerator<Entry | undefined, void, undefined> {
-  const watch = session.watch(path, { ...INTERNAL_CALL, scope: 'children', types: ['created', 'deleted'], signal });
-  const options = { ...PATIENTLY, signal, withData: true };
+  const watch = session.watch(path, {
+    ...IGNORED_BY_HANDOVERS,
+    scope: 'children',
+    types: ['created', 'deleted'],
+    signal,
+  });
+  const options = { ...RECIPE_CALL_OPTIONS, signal, withData: true };
   try {
-    await watch.ready(PATIENTLY);
+    await watch.ready(RECIPE_CALL_OPTIONS);
     let known = (await readFront(session, path, options)).first;
     yield known;
     for await (const event of watch) {
@@ -184,7 +189,7 @@ export function leaderTerms(
   requirePath(path);
   const { onLeader } = options;
   if (onLeader !== undefined && typeof onLeader !== 'function')
-    throw badArguments(`Invalid onLeader: ${show(onLeader)}`, 'Pass a function');
+    throw badArguments(`Invalid onLeader: ${describeValue(onLeader)}`, 'Pass a function');
   const bound = { ...copyOptions(options), onLeader: onLeader && bindContext(onLeader) };
   return withLoopTasks((startBody) => terms(client, path, bound, startBody));
 }
@@ -195,7 +200,7 @@ async function* terms(
   { data, onLeader, sessionTimeoutMs, signal }: LeaderTermsOptions,
   startBody: StartBody,
 ): AsyncGenerator<Holding, void, undefined> {
-  const pauseAfter = retryPause(client, signal);
+  const pauseAfter = createRetryDelay(client, signal);
   // Closing a session also deletes any queue entry that was not released.
   for await (const { session, stop } of renewedSessions(client, path, sessionTimeoutMs, signal)) {
     if (onLeader !== undefined)
@@ -219,7 +224,7 @@ async function* terms(
     } catch (error) {
       if (stop.aborted || session.signal.aborted) continue;
       if (isZklError(error, 'CLIENT_CLOSED')) return;
-      if (!isPassing(error)) throw error;
+      if (!isTransient(error)) throw error;
       await pauseAfter(error);
     }
   }

@@ -3,7 +3,7 @@ import type { CallOptions } from '../base/api/call-options.js';
 import { isZklError, makeError } from '../base/api/zkl-error.js';
 import { checkArguments, checkCallOptions } from '../base/options/call-arguments.js';
 import { requirePath } from '../base/options/path.js';
-import { badArguments, show, wholeNumber } from '../base/options/validate.js';
+import { badArguments, describeValue, integerOption } from '../base/options/validate.js';
 import { JoinedSignal } from '../base/signals/join-signals.js';
 import type { Client } from '../client/api/client.js';
 import type { Caller } from '../engine/caller.js';
@@ -86,12 +86,12 @@ export async function acquireLease(
   checkArguments('acquireLease(client, path, options)', options, arguments[3]);
   const caller = callerOf(client);
   const { clusterAccess } = caller;
-  const { terms, untilMs, timeoutMs } = readOptions(caller, path, options);
-  const ask = (waitMs: number, keepPlace = terms.keepPlace): Promise<{ reply: AcquireResponse; sentAtMs: number }> => {
+  const { fields, untilMs, timeoutMs } = readOptions(caller, path, options);
+  const ask = (waitMs: number, keepPlace = fields.keepPlace): Promise<{ reply: AcquireResponse; sentAtMs: number }> => {
     let sentAtMs = 0;
     const request = () => {
       sentAtMs = performance.now();
-      return { ...terms, waitMs, keepPlace };
+      return { ...fields, waitMs, keepPlace };
     };
     return clusterAccess.read(
       {
@@ -241,17 +241,18 @@ function readOptions(caller: Caller, path: string, options: LeaseOptions) {
     throw badArguments('acquireLease needs the option ttlMs', 'Pass { ttlMs: 30_000 }, for example');
   checkCallOptions('acquireLease', options, ['ttlMs', 'waitMs', 'data']);
   const { data = '', waitMs } = options;
-  if (typeof data !== 'string') throw badArguments(`Invalid data: ${show(data)}`, 'Pass a string');
+  if (typeof data !== 'string') throw badArguments(`Invalid data: ${describeValue(data)}`, 'Pass a string');
   return {
-    terms: {
+    fields: {
       path: caller.rooted(path),
       id: globalThis.crypto.getRandomValues(new Uint8Array(16)).join('-'),
-      ttlMs: wholeNumber('ttlMs', options.ttlMs, 1, TIMEOUT_MS_MAX, 0),
+      ttlMs: integerOption('ttlMs', options.ttlMs, 1, TIMEOUT_MS_MAX, 0),
       data: new TextEncoder().encode(data),
       keepPlace: Boolean(waitMs),
     },
     untilMs:
-      performance.now() + (waitMs === Infinity ? waitMs : wholeNumber('waitMs', waitMs, 0, Number.MAX_SAFE_INTEGER, 0)),
+      performance.now() +
+      (waitMs === Infinity ? waitMs : integerOption('waitMs', waitMs, 0, Number.MAX_SAFE_INTEGER, 0)),
     timeoutMs: requireTimeout('timeoutMs', options.timeoutMs, caller.clusterAccess.options.timeoutMs),
   };
 }

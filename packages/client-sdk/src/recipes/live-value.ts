@@ -2,7 +2,7 @@ import type { Client } from '../client/api/client.js';
 import type { CallOptions } from '../base/api/call-options.js';
 import type { Watch } from '../base/api/watch.js';
 import { isZklError, makeError, type ZklError } from '../base/api/zkl-error.js';
-import { badArguments, onlyKnown, wholeNumber } from '../base/options/validate.js';
+import { badArguments, onlyKnown, integerOption } from '../base/options/validate.js';
 import { requirePath } from '../base/options/path.js';
 import { joinSignals } from '../base/signals/join-signals.js';
 import { withResolvers } from '../base/promises/with-resolvers.js';
@@ -272,7 +272,7 @@ function resolveArguments<T>(
   onlyKnown('liveValue', options, ['schema', 'default', 'defaultAfterMs', 'onError', 'signal']);
   const { signal } = options;
   checkCallOptions('liveValue', { signal }, []);
-  const waitMs = wholeNumber('defaultAfterMs', options.defaultAfterMs, 0, TIMEOUT_MS_MAX, Infinity);
+  const waitMs = integerOption('defaultAfterMs', options.defaultAfterMs, 0, TIMEOUT_MS_MAX, Infinity);
   return { ...options, waitMs };
 }
 

@@ -10,7 +10,7 @@
 import { checkArguments, checkCallOptions, checkTryArguments } from '../base/options/call-arguments.js';
 import { onlyKnown } from '../base/options/validate.js';
 import type { Session } from '../client/api/session.js';
-import { holdIfFree, untilFirst, type QueueTerms } from './lock-queue/contender.js';
+import { acquireIfFree, untilFirst, type QueueOptions } from './lock-queue/contender.js';
 import { withSignal } from '../engine/work/work.js';
 import type { AcquireOptions, Holding, SessionHolding } from './internal/ownership/holding.js';
 import { requirePath } from '../base/options/path.js';
@@ -82,7 +82,7 @@ export class Lock {
   async acquire(options: AcquireOptions = {}): Promise<Holding> {
     checkArguments('acquire(options)', options, arguments[1]);
     checkCallOptions('acquire', options, []);
-    return this.#enter() ?? this.#remember((await untilFirst(this.#session, this.#terms, options)).hold());
+    return this.#enter() ?? this.#remember((await untilFirst(this.#session, this.#queueOptions, options)).hold());
   }
 
   /** Acquires the lock if it is free. Otherwise resolves with undefined, without queueing. */
@@ -91,7 +91,7 @@ export class Lock {
     const { signal } = options;
     const again = this.#enter();
     if (again !== undefined) return again;
-    const holding = await holdIfFree(this.#session, this.#terms, signal);
+    const holding = await acquireIfFree(this.#session, this.#queueOptions, signal);
     return holding && this.#remember(holding);
   }
 
@@ -124,7 +124,7 @@ export class Lock {
     return withSignal({ token: holding.token, release: once, [Symbol.asyncDispose]: once }, () => holding.signal);
   }
 
-  get #terms(): QueueTerms {
-    return { folder: this.path, prefix: 'lock-', data: this.#options.data, holder: 'handle' };
+  get #queueOptions(): QueueOptions {
+    return { parentPath: this.path, prefix: 'lock-', data: this.#options.data, holder: 'handle' };
   }
 }

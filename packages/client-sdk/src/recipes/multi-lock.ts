@@ -3,7 +3,7 @@ import { derivedSignal, withSignal } from '../engine/work/work.js';
 import type { AcquireOptions, Holding } from './internal/ownership/holding.js';
 import { Lock } from './lock.js';
 import { sendNow } from './internal/ownership/own-znode.js';
-import { limitOf } from './internal/until-aborted.js';
+import { waitLimitOf } from './internal/until-aborted.js';
 import { checkArguments } from '../base/options/call-arguments.js';
 import { requirePath } from '../base/options/path.js';
 
@@ -39,7 +39,7 @@ export class MultiLock {
 
   async acquire(options: AcquireOptions = {}): Promise<MultiHolding> {
     checkArguments('acquire(options)', options, arguments[1]);
-    using limit = limitOf('acquire', this.paths.join(', '), options, this.#session);
+    using limit = waitLimitOf('acquire', this.paths.join(', '), options, this.#session);
     const { signal } = limit;
     const held = new Map<string, Holding>();
     // Release in reverse order, so that no client gets the first lock while we still hold the last.

@@ -1,7 +1,7 @@
 import { TTL_MS_MAX } from '@zkl/wire';
 import type { Calls } from '../client/api/calls.js';
 import type { CallOptions } from '../base/api/call-options.js';
-import { badArguments, show, wholeNumber } from '../base/options/validate.js';
+import { badArguments, describeValue, integerOption } from '../base/options/validate.js';
 import { Work } from '../engine/work/work.js';
 import { acquireOrUndo } from './internal/acquire-or-undo.js';
 import { createClaim } from './internal/create-claim.js';
@@ -10,7 +10,7 @@ import { reasonOf } from './internal/until-aborted.js';
 import { removeOwn } from './internal/ownership/own-znode.js';
 import { drainOf } from './internal/internals-of.js';
 import { requirePath } from '../base/options/path.js';
-import { errorOfCall } from './internal/reword-error.js';
+import { rewordError } from './internal/reword-error.js';
 
 /** Options of {@link onlyOne}. */
 export interface OnlyOneOptions {
@@ -70,22 +70,22 @@ export function onlyOne<This, A extends unknown[], T>(
   fn: (this: This, ...args: A) => T | Promise<T>,
 ): (this: This, ...args: A) => Promise<T | undefined> {
   checkArguments('onlyOne(calls, name, options, fn)', options, arguments[4]);
-  if (typeof name !== 'string') throw badArguments(`Invalid job name: ${show(name)}`, 'Pass a string');
+  if (typeof name !== 'string') throw badArguments(`Invalid job name: ${describeValue(name)}`, 'Pass a string');
   if (name === '' || name.includes('/'))
     throw badArguments(
-      `Invalid job name: ${show(name)}`,
+      `Invalid job name: ${describeValue(name)}`,
       'Pass a name without a slash; the option path sets the parent znode',
     );
   if (typeof options !== 'object' || options === null || options.quietMs === undefined)
     throw badArguments(
-      `The job ${show(name)} has no quietMs`,
+      `The job ${describeValue(name)} has no quietMs`,
       'Pass a duration in milliseconds, such as half the period of a cron schedule, or 90 % of a setInterval',
     );
   checkCallOptions('onlyOne', options, ['quietMs', 'path']);
   if (typeof fn !== 'function')
-    throw badArguments(`Invalid function for the job ${show(name)}: ${show(fn)}`, 'Pass a function');
+    throw badArguments(`Invalid function for the job ${describeValue(name)}: ${describeValue(fn)}`, 'Pass a function');
   const { quietMs, path = '/only-one', timeoutMs, signal } = options;
-  const turns = new Turns(calls, requirePath(`${path}/${name}`), wholeNumber('quietMs', quietMs, 1, TTL_MS_MAX, 1));
+  const turns = new Turns(calls, requirePath(`${path}/${name}`), integerOption('quietMs', quietMs, 1, TTL_MS_MAX, 1));
   const drain = drainOf(calls);
   const task = { name: `The job ${name}`, path: `${path}/${name}` };
   const takeTurn = async (): Promise<bigint | undefined> => {
@@ -96,7 +96,7 @@ export function onlyOne<This, A extends unknown[], T>(
   };
   return async function (...args) {
     const turn = await takeTurn().catch((error: unknown) => {
-      throw errorOfCall('onlyOne', reasonOf(error, signal));
+      throw rewordError('onlyOne', reasonOf(error, signal));
     });
     return turn === undefined ? undefined : new Work(drain, task).run(() => fn.apply(this, args));
   };

@@ -10,7 +10,7 @@ import { findPathProblem } from '@zkl/wire';
 import type { Client } from '../client/api/client.js';
 import { checkArguments, checkCallOptions, checkClient } from '../base/options/call-arguments.js';
 import { requirePath } from '../base/options/path.js';
-import { badArguments, onlyKnown, show, wholeNumber } from '../base/options/validate.js';
+import { badArguments, onlyKnown, describeValue, integerOption } from '../base/options/validate.js';
 import { renewedSessions } from './internal/sessions/renewed-sessions.js';
 import { bindContext } from '../base/runtime/async-context.js';
 import { PartitionWorker, type WorkerSettings } from './partitions/worker.js';
@@ -144,20 +144,20 @@ function settingsOf<P>(
   options: PartitionsOptions<P>,
 ): Omit<WorkerSettings<P>, 'running'> {
   if (requirePath(path) === '/')
-    throw badArguments(`Invalid path: ${show(path)}`, 'Pass an absolute path below the root, such as /orders');
+    throw badArguments(`Invalid path: ${describeValue(path)}`, 'Pass an absolute path below the root, such as /orders');
   const byName = new Map(listOf(partitions).map((partition) => [String(partition), partition as P]));
   if (typeof handler !== 'function')
-    throw badArguments(`Invalid handler: ${show(handler)}`, 'Pass a function after the partitions', path);
+    throw badArguments(`Invalid handler: ${describeValue(handler)}`, 'Pass a function after the partitions', path);
   onlyKnown('withPartitions', options ?? {}, OPTIONS);
   checkCallOptions('withPartitions', options, OPTIONS);
   const { onError, data } = options;
   if (onError !== undefined && typeof onError !== 'function')
-    throw badArguments(`Invalid onError: ${show(onError)}`, 'Pass a function');
+    throw badArguments(`Invalid onError: ${describeValue(onError)}`, 'Pass a function');
   if (data !== undefined && typeof data !== 'string')
-    throw badArguments(`Invalid data: ${show(data)}`, 'Pass a string');
-  wholeNumber('sessionTimeoutMs', options.sessionTimeoutMs, 1, 86_400_000, 0);
-  const rebalanceDelayMs = wholeNumber('rebalanceDelayMs', options.rebalanceDelayMs, 0, DELAY_MS_MAX, 100);
-  const retryDelayMs = wholeNumber('retryDelayMs', options.retryDelayMs, 0, DELAY_MS_MAX, 1_000);
+    throw badArguments(`Invalid data: ${describeValue(data)}`, 'Pass a string');
+  integerOption('sessionTimeoutMs', options.sessionTimeoutMs, 1, 86_400_000, 0);
+  const rebalanceDelayMs = integerOption('rebalanceDelayMs', options.rebalanceDelayMs, 0, DELAY_MS_MAX, 100);
+  const retryDelayMs = integerOption('retryDelayMs', options.retryDelayMs, 0, DELAY_MS_MAX, 1_000);
   return {
     path,
     partitions: byName,
@@ -173,16 +173,17 @@ function listOf(partitions: unknown): readonly unknown[] {
   const length = Array.isArray(partitions) ? partitions.length : partitions;
   if (typeof length !== 'number' || !Number.isInteger(length) || length < 1 || length > PARTITIONS_MAX) {
     const hint = `Pass a count from 1 to ${PARTITIONS_MAX}, or an array of that many names`;
-    throw badArguments(`Invalid partitions: ${show(partitions)}`, hint);
+    throw badArguments(`Invalid partitions: ${describeValue(partitions)}`, hint);
   }
   if (!Array.isArray(partitions)) return Array.from({ length }, (_, index) => index);
   const names = new Set<string>();
   for (const name of partitions as unknown[]) {
     if (!isValidName(name)) {
       const hint = `Pass a string of at most ${NAME_BYTES_MAX} bytes that is a valid znode name, without a slash`;
-      throw badArguments(`Invalid partition name: ${show(name)}`, hint);
+      throw badArguments(`Invalid partition name: ${describeValue(name)}`, hint);
     }
-    if (names.has(name)) throw badArguments(`The partition ${show(name)} is listed twice`, 'List each name once');
+    if (names.has(name))
+      throw badArguments(`The partition ${describeValue(name)} is listed twice`, 'List each name once');
     names.add(name);
   }
   return [...names];

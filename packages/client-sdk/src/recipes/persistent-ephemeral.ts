@@ -4,17 +4,17 @@ import type { Session } from '../client/api/session.js';
 import { joinSignals } from '../base/signals/join-signals.js';
 import { onAbort } from '../base/signals/on-abort.js';
 import { deferredCloseOf, diagnosticsOf, untilClosing } from './internal/internals-of.js';
-import { isPassing, pause, retryPause } from './internal/retry.js';
-import { ensureFolder, PATIENTLY, type OwnZnode } from './internal/ownership/own-znode.js';
+import { isTransient, pause, createRetryDelay } from './internal/retry.js';
+import { ensureParent, RECIPE_CALL_OPTIONS, type OwnZnode } from './internal/ownership/own-znode.js';
 import { untilAborted } from './internal/until-aborted.js';
 import { renewedSessions } from './internal/sessions/renewed-sessions.js';
 import { closedError } from '../engine/work/drain.js';
-import { INTERNAL_CALL } from '../base/call-markers/internal-call.js';
+import { IGNORED_BY_HANDOVERS } from '../base/call-markers/internal-call.js';
 import { requireData } from '../engine/codec/data.js';
 import { checkArguments } from '../base/options/call-arguments.js';
 import { requirePath } from '../base/options/path.js';
-import { errorOfCall } from './internal/reword-error.js';
-import { createReadiness } from './internal/ready-promise.js';
+import { rewordError } from './internal/reword-error.js';
+import { createReadyPromise } from './internal/ready-promise.js';
 
 /**
  * An ephemeral znode that is recreated with a new session whenever its session expires, so that it
@@ -47,7 +47,7 @@ export class PersistentEphemeral implements AsyncDisposable {
   #own: OwnZnode | undefined;
   /** The last error that was reported, so that retries do not repeat it. */
   #reported: string | undefined;
-  readonly #made = createReadiness();
+  readonly #made = createReadyPromise();
 
   /**
    * @param path - The path of the znode. Missing ancestors are created.
@@ -78,7 +78,7 @@ export class PersistentEphemeral implements AsyncDisposable {
     try {
       await this.#session.transaction().when(own.path, { czxid: own.czxid }).set(own.path, data).otherwise().commit();
     } catch (error) {
-      if (!isZklError(error, 'SESSION_EXPIRED')) throw errorOfCall('set', error);
+      if (!isZklError(error, 'SESSION_EXPIRED')) throw rewordError('set', error);
     }
   }
 
@@ -93,7 +93,7 @@ export class PersistentEphemeral implements AsyncDisposable {
   }
 
   async #keep(signal: AbortSignal): Promise<void> {
-    const pauseAfter = retryPause(this.#client, signal);
+    const pauseAfter = createRetryDelay(this.#client, signal);
     for (;;) {
       try {
         for await (const { session, stop } of renewedSessions(this.#client, this.path, this.#timeoutMs, signal)) {
@@ -106,8 +106,8 @@ export class PersistentEphemeral implements AsyncDisposable {
         return this.#made.reject(closedError());
       } catch (error) {
         const hasEnded = signal.aborted || isZklError(error, 'ABORTED') || isZklError(error, 'SESSION_EXPIRED');
-        if (!hasEnded && !isPassing(error)) this.#fail(errorOfCall('PersistentEphemeral', error));
-        await (!hasEnded && isPassing(error) ? pauseAfter(error) : pause(signal));
+        if (!hasEnded && !isTransient(error)) this.#fail(rewordError('PersistentEphemeral', error));
+        await (!hasEnded && isTransient(error) ? pauseAfter(error) : pause(signal));
       }
     }
   }
@@ -129,8 +129,8 @@ export class PersistentEphemeral implements AsyncDisposable {
    * another session owns the path, this waits for that znode's deletion.
    */
   async #keepIn(session: Session, signal: AbortSignal): Promise<void> {
-    const watch = session.watch(this.path, { ...INTERNAL_CALL, types: ['deleted'], signal });
-    await watch.ready(PATIENTLY);
+    const watch = session.watch(this.path, { ...IGNORED_BY_HANDOVERS, types: ['deleted'], signal });
+    await watch.ready(RECIPE_CALL_OPTIONS);
     await untilAborted(this.#make(session), signal);
     for await (const _ of watch) await untilAborted(this.#make(session), signal);
   }
@@ -150,7 +150,7 @@ export class PersistentEphemeral implements AsyncDisposable {
     } catch (error) {
       const parent = this.path.slice(0, this.path.lastIndexOf('/'));
       if (!isZklError(error, 'NO_NODE') || parent === '') throw error;
-      await ensureFolder(session, parent);
+      await ensureParent(session, parent);
       await this.#make(session);
     }
   }
@@ -159,13 +159,16 @@ export class PersistentEphemeral implements AsyncDisposable {
   async #create(session: Session, data: string): Promise<bigint | undefined> {
     const { path } = this;
     this.#owners.add(session.id);
-    const { stat } = await session.create(path, data, { ...PATIENTLY, mode: 'ephemeral', ifAbsent: true });
+    const { stat } = await session.create(path, data, { ...RECIPE_CALL_OPTIONS, mode: 'ephemeral', ifAbsent: true });
     if (stat.ephemeralOwner === session.id) return stat.czxid;
     if (!this.#owners.has(stat.ephemeralOwner)) return undefined;
     // After an outage, the cluster expires the old sessions of all processes at the same moment.
     // Replacing the znode before that, in one transaction, leaves no state in which it is missing.
     const replacing = session.transaction().when(path, { czxid: stat.czxid }).delete(path);
-    const { branch, zxid } = await replacing.create(path, data, { mode: 'ephemeral' }).otherwise().commit(PATIENTLY);
+    const { branch, zxid } = await replacing
+      .create(path, data, { mode: 'ephemeral' })
+      .otherwise()
+      .commit(RECIPE_CALL_OPTIONS);
     return branch === 'then' ? zxid : undefined;
   }
 }

@@ -11,21 +11,21 @@ import { SignalCarrier } from '../engine/work/work.js';
 import { SessionHolding, type AcquireOptions, type Holding } from './internal/ownership/holding.js';
 import { untilFirst } from './lock-queue/contender.js';
 import {
-  ensureFolder,
-  giveBack,
-  PATIENTLY,
+  ensureParent,
+  releaseZnode,
+  RECIPE_CALL_OPTIONS,
   sendNow,
-  withFolder,
+  withParent,
   type OwnZnode,
 } from './internal/ownership/own-znode.js';
 import { diagnosticsOf } from './internal/internals-of.js';
 import { pause } from './internal/retry.js';
-import { Removal, type OnLoss } from './internal/ownership/deletion-watch.js';
+import { DeletionWatch, type OnLoss } from './internal/ownership/deletion-watch.js';
 import { ITEM_PREFIX } from './queue/znode-layout.js';
-import { LOOK, queueOf } from './lock-queue/entries-ahead.js';
-import { limitOf, reasonOf, untilAborted } from './internal/until-aborted.js';
+import { QUEUE_PAGE_SIZE, queueOf } from './lock-queue/entries-ahead.js';
+import { waitLimitOf, reasonOf, untilAborted } from './internal/until-aborted.js';
 import { IMPLICIT_CONTAINER } from '../base/call-markers/implicit-container.js';
-import { INTERNAL_CALL } from '../base/call-markers/internal-call.js';
+import { IGNORED_BY_HANDOVERS } from '../base/call-markers/internal-call.js';
 import { handOver, recipeWrite, takeOver } from './internal/handover.js';
 import { checkArguments, refuseArguments } from '../base/options/call-arguments.js';
 import { requirePath } from '../base/options/path.js';
@@ -85,7 +85,7 @@ export async function enqueue(calls: Calls, path: string, data: DataInput): Prom
   const prefix = path + ITEM_PREFIX;
   const create = (): Promise<unknown> => calls.create(prefix, copy, { sequential: true });
   using _ = recipeWrite(calls);
-  await handOver(calls, path, () => withFolder(calls, prefix, create), { isItem: true }).catch(failAs('enqueue'));
+  await handOver(calls, path, () => withParent(calls, prefix, create), { isItem: true }).catch(failAs('enqueue'));
 }
 
 /**
@@ -123,12 +123,12 @@ export class Queue {
   /** Waits for an item, and claims it. It also waits while a quota has no space for the claim. */
   async take(options: AcquireOptions = {}): Promise<QueueItem> {
     checkArguments('take(options)', options, arguments[1]);
-    using limit = limitOf('take', this.path, options, this.#session, 'event');
+    using limit = waitLimitOf('take', this.path, options, this.#session, 'event');
     const { signal } = limit;
     // Consumers queue for a lock, and only its holder watches the items. A new item therefore wakes
     // one consumer.
-    const terms = { call: 'take', folder: `${this.path}/takers`, prefix: LOCK_ENTRY_PREFIX, isInternal: true };
-    const joining = untilFirst(this.#session, terms, { signal });
+    const takers = { call: 'take', parentPath: `${this.path}/takers`, prefix: LOCK_ENTRY_PREFIX, isInternal: true };
+    const joining = untilFirst(this.#session, takers, { signal });
     // This listing saves a round trip if the lock is free. After a wait it would be out of date.
     const early = this.#takes++ === 0 ? this.#look(undefined) : undefined;
     early?.catch(() => undefined);
@@ -202,7 +202,7 @@ export class Queue {
 
   /** Waits until an item has been added or released after the zxid `from`. */
   async #untilChange(from: bigint, signal: AbortSignal): Promise<void> {
-    const options = { ...INTERNAL_CALL, scope: 'subtree', types: ['created', 'deleted'], from, signal } as const;
+    const options = { ...IGNORED_BY_HANDOVERS, scope: 'subtree', types: ['created', 'deleted'], from, signal } as const;
     for await (const event of this.#session.watch(this.path, options)) {
       const isNew = event.type === 'created' && event.path.startsWith(`${this.path}/items/`);
       const isFree = event.type === 'deleted' && event.path.startsWith(`${this.path}/claims/`);
@@ -215,12 +215,12 @@ export class Queue {
    * deletes a container that has had no child.
    */
   async #look(startAfter: string | undefined): Promise<FreeItems> {
-    const pageSize = Math.min(this.#claims + LOOK, PAGE_SIZE_MAX);
+    const pageSize = Math.min(this.#claims + QUEUE_PAGE_SIZE, PAGE_SIZE_MAX);
     const reads = [
       { children: `${this.path}/items`, startAfter, pageSize },
       { children: `${this.path}/claims`, startAfter, pageSize },
     ] as const;
-    const { answers, zxid } = await this.#session.multiRead(reads, PATIENTLY);
+    const { answers, zxid } = await this.#session.multiRead(reads, RECIPE_CALL_OPTIONS);
     const pages = answers.map((answer): ChildrenPage | undefined => {
       if (answer.kind !== 'failed') return answer.page;
       if (answer.error.code !== 'NO_NODE') throw answer.error;
@@ -243,11 +243,11 @@ export class Queue {
     const claim = `${claims}/${name}`;
     const claiming = this.#session.transaction().get(item);
     if (lacksClaims) claiming.create(claims, null, { ...IMPLICIT_CONTAINER, ifAbsent: true });
-    const result = await claiming.create(claim, null, { mode: 'ephemeral' }).run(PATIENTLY);
+    const result = await claiming.create(claim, null, { mode: 'ephemeral' }).run(RECIPE_CALL_OPTIONS);
     const [got] = result.results;
     // If the parent was refused, as by a quota, this throws the reason.
     if (lacksClaims && result.results.findIndex(({ kind }) => kind === 'failed') === 1)
-      await ensureFolder(this.#session, claims);
+      await ensureParent(this.#session, claims);
     if (result.committed && got?.kind === 'got')
       return new ClaimedItem(this.#session, item, { path: claim, czxid: result.zxid }, got.data);
     const code = result.results.find((step) => step.kind === 'failed')?.code ?? 'PROTOCOL';
@@ -271,7 +271,7 @@ class ClaimedItem extends SignalCarrier implements QueueItem {
     this.#claim = claim;
     this.token = claim.czxid;
     this.data = data;
-    const follow = (callback: OnLoss) => new Removal(session, claim, claim.czxid).tell(callback);
+    const follow = (callback: OnLoss) => new DeletionWatch(session, claim, claim.czxid).subscribe(callback);
     this.#holding = new SessionHolding(session, claim.czxid, () => this.#putBack(), follow).asHandle(item);
   }
 
@@ -283,7 +283,7 @@ class ClaimedItem extends SignalCarrier implements QueueItem {
     const { path, czxid } = this.#claim;
     const acknowledging = this.#session.transaction().when(path, { czxid }).delete(path).delete(this.#item);
     const { branch } = await handOver(this.#session, this.#item, () =>
-      acknowledging.otherwise().commit(PATIENTLY),
+      acknowledging.otherwise().commit(RECIPE_CALL_OPTIONS),
     ).catch(failAs('acknowledge'));
     if (branch === 'else') throw lostClaimError(path);
     this.#acknowledged = true;
@@ -299,7 +299,7 @@ class ClaimedItem extends SignalCarrier implements QueueItem {
   }
 
   async #putBack(): Promise<void> {
-    if (!this.#acknowledged) await handOver(this.#session, this.#item, () => giveBack(this.#session, this.#claim));
+    if (!this.#acknowledged) await handOver(this.#session, this.#item, () => releaseZnode(this.#session, this.#claim));
   }
 }
 

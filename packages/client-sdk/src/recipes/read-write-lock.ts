@@ -1,5 +1,5 @@
 import type { Session } from '../client/api/session.js';
-import { holdIfFree, untilFirst, type QueueTerms } from './lock-queue/contender.js';
+import { acquireIfFree, untilFirst, type QueueOptions } from './lock-queue/contender.js';
 import type { AcquireOptions, Holding } from './internal/ownership/holding.js';
 import { checkArguments, checkTryArguments } from '../base/options/call-arguments.js';
 import { requirePath } from '../base/options/path.js';
@@ -45,22 +45,22 @@ export class ReadWriteLock {
   async tryAcquireRead(options: Pick<AcquireOptions, 'signal'> = {}): Promise<Holding | undefined> {
     checkTryArguments('tryAcquireRead', options, arguments[1]);
     const { signal } = options;
-    return holdIfFree(this.#session, this.#reader, signal);
+    return acquireIfFree(this.#session, this.#reader, signal);
   }
 
   /** Acquires the write lock if the queue is empty. Otherwise resolves with undefined. */
   async tryAcquireWrite(options: Pick<AcquireOptions, 'signal'> = {}): Promise<Holding | undefined> {
     checkTryArguments('tryAcquireWrite', options, arguments[1]);
     const { signal } = options;
-    return holdIfFree(this.#session, this.#writer, signal);
+    return acquireIfFree(this.#session, this.#writer, signal);
   }
 
-  get #reader(): QueueTerms {
+  get #reader(): QueueOptions {
     // Any other prefix blocks a reader, including that of a plain `Lock` on the same path.
-    return { folder: this.path, prefix: READ, waitsFor: (prefix) => prefix !== READ, holder: 'handle' };
+    return { parentPath: this.path, prefix: READ, waitsFor: (prefix) => prefix !== READ, holder: 'handle' };
   }
 
-  get #writer(): QueueTerms {
-    return { folder: this.path, prefix: WRITE, holder: 'handle' };
+  get #writer(): QueueOptions {
+    return { parentPath: this.path, prefix: WRITE, holder: 'handle' };
   }
 }

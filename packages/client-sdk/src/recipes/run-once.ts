@@ -1,12 +1,12 @@
 import { TTL_MS_MAX } from '@zkl/wire';
 import { checkArguments, checkCallOptions, checkClient, copyOptions } from '../base/options/call-arguments.js';
-import { badArguments, show, wholeNumber } from '../base/options/validate.js';
+import { badArguments, describeValue, integerOption } from '../base/options/validate.js';
 import type { Session } from '../client/api/session.js';
-import { deferred } from './internal/defer-cleanup.js';
-import { lostError, untilFirst, type QueueTerms } from './lock-queue/contender.js';
+import { deferCleanup } from './internal/defer-cleanup.js';
+import { lostError, untilFirst, type QueueOptions } from './lock-queue/contender.js';
 import type { AcquireOptions, Holding, SessionHolding } from './internal/ownership/holding.js';
-import { PATIENTLY, withFolder, type OwnZnode } from './internal/ownership/own-znode.js';
-import { limitOf, reasonOf } from './internal/until-aborted.js';
+import { RECIPE_CALL_OPTIONS, withParent, type OwnZnode } from './internal/ownership/own-znode.js';
+import { waitLimitOf, reasonOf } from './internal/until-aborted.js';
 import type { Client } from '../client/api/client.js';
 import { refreshFor, SessionUse } from './internal/sessions/shared-session.js';
 import { DONE } from './run-once/znode-layout.js';
@@ -83,27 +83,27 @@ export async function runOnce<T>(
   checkArguments('runOnce(via, key, slot, fn, options)', options, arguments[5]);
   checkCallOptions('runOnce', options, ['path', 'keepMs', 'sessionTimeoutMs']);
   const { path = '/run-once', keepMs, sessionTimeoutMs, ...acquire } = copyOptions(options);
-  const ttlMs = wholeNumber('keepMs', keepMs, 1, TTL_MS_MAX, TTL_MS_MAX);
+  const ttlMs = integerOption('keepMs', keepMs, 1, TTL_MS_MAX, TTL_MS_MAX);
   if (sessionTimeoutMs !== undefined && !('session' in via))
     throw badArguments('runOnce cannot change the timeout of a session', 'Pass the client, or omit sessionTimeoutMs');
   checkName('key', key);
   checkName('slot', typeof slot === 'number' && Number.isFinite(slot) ? String(slot) : slot);
   const done = requirePath(`${path}/${key}${DONE}/${slot}`);
-  const terms = {
+  const queueOptions = {
     call: 'runOnce',
-    folder: `${path}/${key}/running-${slot}`,
+    parentPath: `${path}/${key}/running-${slot}`,
     prefix: 'lock-',
     holder: 'function',
   } as const;
   const use = 'session' in via ? new SessionUse(via, { sessionTimeoutMs }) : undefined;
   try {
-    const turn = await waitForTurn(use ?? (via as Session), terms, done, acquire);
+    const turn = await waitForTurn(use ?? (via as Session), queueOptions, done, acquire);
     if (turn === undefined) return { ran: false };
     const { session, entry, held } = turn;
-    const job = { name: `The job ${key} for ${slot}`, path: terms.folder, isJob: true };
+    const job = { name: `The job ${key} for ${slot}`, path: queueOptions.parentPath, isJob: true };
     const work = new Work(drainOf(session), job, held);
     let isRecorded = false;
-    await using _ = deferred(() => (isRecorded ? held.releaseAtOnce() : held.releaseAfter(work)));
+    await using _ = deferCleanup(() => (isRecorded ? held.releaseAtOnce() : held.releaseAfter(work)));
     return await work.run(async () => {
       const outcome = await work.call(() => fn(work.argument({ token: held.token })));
       if (outcome.kind !== 'succeeded') throw outcome.kind === 'interrupted' ? outcome.reason : outcome.error;
@@ -126,19 +126,19 @@ interface Turn {
 
 async function waitForTurn(
   via: SessionUse | Session,
-  terms: QueueTerms,
+  queueOptions: QueueOptions,
   done: string,
   options: AcquireOptions,
 ): Promise<Turn | undefined> {
-  using limit = limitOf('runOnce', terms.folder, options, via);
-  const attempt = (session: Session): Promise<Turn | undefined> => takeTurn(session, terms, done, limit.signal);
+  using limit = waitLimitOf('runOnce', queueOptions.parentPath, options, via);
+  const attempt = (session: Session): Promise<Turn | undefined> => takeTurn(session, queueOptions, done, limit.signal);
   return await (via instanceof SessionUse ? via.retry(limit.signal, attempt) : attempt(via));
 }
 
 /** Acquires the slot's lock. Resolves with undefined if the job is done. */
 async function takeTurn(
   session: Session,
-  terms: QueueTerms,
+  queueOptions: QueueOptions,
   done: string,
   signal: AbortSignal,
 ): Promise<Turn | undefined> {
@@ -146,7 +146,7 @@ async function takeTurn(
     await takeOver(session, done, { signal });
     return undefined;
   }
-  const entry = await untilFirst(session, terms, { signal });
+  const entry = await untilFirst(session, queueOptions, { signal });
   const held = entry.hold(drainOf(session).workSignal(true));
   await refreshFor(held, session, signal);
   let isDue = false;
@@ -162,10 +162,10 @@ async function takeTurn(
 function checkName(what: 'key' | 'slot', name: unknown): void {
   const needed =
     what === 'key' ? 'Pass a string' : 'Pass a string or a number, such as date.toISOString().slice(0, 10)';
-  if (typeof name !== 'string') throw badArguments(`Invalid ${what}: ${show(name)}`, needed);
+  if (typeof name !== 'string') throw badArguments(`Invalid ${what}: ${describeValue(name)}`, needed);
   if (name.includes('/'))
     throw badArguments(
-      `The ${what} ${show(name)} has a slash`,
+      `The ${what} ${describeValue(name)} has a slash`,
       'It is a name, not a path; the option path sets the parent znode',
     );
 }
@@ -173,7 +173,7 @@ function checkName(what: 'key' | 'slot', name: unknown): void {
 /** The read is linearizable, so it sees any success that was recorded before this call. */
 async function isDone(session: Session, done: string, signal: AbortSignal): Promise<boolean> {
   try {
-    return (await session.exists(done, { ...PATIENTLY, signal })) !== undefined;
+    return (await session.exists(done, { ...RECIPE_CALL_OPTIONS, signal })) !== undefined;
   } catch (error) {
     throw reasonOf(error, signal);
   }
@@ -184,9 +184,9 @@ async function isDone(session: Session, done: string, signal: AbortSignal): Prom
  * it fails if another process may hold the lock.
  */
 async function record(session: Session, { path, czxid }: OwnZnode, done: string, ttlMs: number): Promise<void> {
-  const { branch } = await withFolder(session, done, () => {
+  const { branch } = await withParent(session, done, () => {
     const recording = session.transaction().when(path, { czxid });
-    return recording.create(done, String(czxid), { mode: 'ttl', ttlMs }).otherwise().commit(PATIENTLY);
+    return recording.create(done, String(czxid), { mode: 'ttl', ttlMs }).otherwise().commit(RECIPE_CALL_OPTIONS);
   }).catch(failAs('runOnce'));
   if (branch === 'else') throw lostError(path);
 }

@@ -1,10 +1,10 @@
 import { checkSetupArguments, checkClient } from '../base/options/call-arguments.js';
 import type { Client } from '../client/api/client.js';
 import { internalsOf, untilClosing } from './internal/internals-of.js';
-import { announce } from './schedule/runner/report-job.js';
+import { reportJob } from './schedule/runner/report-job.js';
 import { reserveJob } from './schedule/runner/duplicate-jobs.js';
 import { Runner } from './schedule/runner/runner.js';
-import { settingsOf, type ScheduledRun, type ScheduleOptions } from './schedule/job-settings.js';
+import { jobSettingsOf, type ScheduledRun, type ScheduleOptions } from './schedule/job-settings.js';
 
 export type { JobExpression } from './schedule/planning/cron-disagreement.js';
 export type { JobDefinition, NamedRun, ScheduleEachOptions } from './schedule/runner/job-list.js';
@@ -65,10 +65,10 @@ export function schedule(
 ): ScheduledJob {
   checkClient('schedule', client, 'session');
   checkSetupArguments('schedule(client, name, options, fn)', options, arguments[4]);
-  const settings = settingsOf(name, options, fn, internalsOf(client).name || 'unnamed');
+  const settings = jobSettingsOf(name, options, fn, internalsOf(client).name || 'unnamed');
   const closing = new AbortController();
   reserveJob(client, settings, closing.signal);
-  const runner = new Runner(client, announce(client, settings), untilClosing(client, closing.signal));
+  const runner = new Runner(client, reportJob(client, settings), untilClosing(client, closing.signal));
   const close = (): Promise<void> => {
     closing.abort();
     return runner.untilStopped();

@@ -3,7 +3,7 @@ import type { Client } from '../client/api/client.js';
 import { invalidValue, jsonCodec, toCodec, type Codec, type StandardSchema } from '../client/typed-znode/codec.js';
 import { PersistentEphemeral } from './persistent-ephemeral.js';
 import { diagnosticsOf } from './internal/internals-of.js';
-import { mirrorPatiently } from './internal/retry.js';
+import { openMirrorWithRetry } from './internal/retry.js';
 import { Listeners } from '../engine/shared/listeners.js';
 import type { MirrorNode } from '../base/api/mirror.js';
 import { checkArguments } from '../base/options/call-arguments.js';
@@ -86,7 +86,7 @@ export class ServiceDirectory<T> {
    */
   async follow(service: string, calls: Calls = this.#client): Promise<ServiceView<T>> {
     const path = `${this.path}/${service}`;
-    const mirror = await mirrorPatiently(calls, path);
+    const mirror = await openMirrorWithRetry(calls, path);
     let instances: readonly Instance<T>[] = [];
     let next = 0;
     const listeners = new Listeners<[readonly Instance<T>[]]>(diagnosticsOf(calls), 'onChange', path);

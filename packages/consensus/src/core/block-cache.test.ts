@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ConsensusFault } from './assert.js';
 import { endOf, endsAfter, weightOf, type Block } from './block.js';
-import { BlockWindow } from './block-cache.js';
+import { BlockCache } from './block-cache.js';
 import { compareZxid, sameZxid, ZXID_ZERO, type Zxid } from './zxid.js';
 
 function blockAfter(prev: Zxid, count = 1, epoch = Math.max(1, prev.epoch), bytes = 0): Block {
@@ -21,8 +21,8 @@ function blockAfter(prev: Zxid, count = 1, epoch = Math.max(1, prev.epoch), byte
   };
 }
 
-function filled(...counts: number[]): { window: BlockWindow; blocks: Block[] } {
-  const window = new BlockWindow(ZXID_ZERO);
+function filled(...counts: number[]): { window: BlockCache; blocks: Block[] } {
+  const window = new BlockCache(ZXID_ZERO);
   const blocks = counts.map((count) => {
     const block = blockAfter(window.last, count);
     window.append(block);
@@ -31,7 +31,7 @@ function filled(...counts: number[]): { window: BlockWindow; blocks: Block[] } {
   return { window, blocks };
 }
 
-describe('BlockWindow', () => {
+describe('BlockCache', () => {
   it('rejects a block that leaves a gap, goes backwards, or names the wrong predecessor', () => {
     const { window } = filled(2, 1);
     expect(() => window.append(blockAfter({ epoch: 1, counter: 2 }))).toThrow(ConsensusFault);
@@ -85,7 +85,7 @@ describe('BlockWindow', () => {
     );
     fc.assert(
       fc.property(fc.array(operation, { maxLength: 60 }), (operations) => {
-        const window = new BlockWindow(ZXID_ZERO);
+        const window = new BlockCache(ZXID_ZERO);
         const list: Block[] = [];
         const ends = (): Zxid[] => [ZXID_ZERO, ...list.map(endOf)];
         for (const each of operations) {

@@ -8,7 +8,7 @@ import { compareZxid, formatZxid, sameZxid, type Zxid } from './zxid.js';
  * or committed, and as many older blocks as fit, so that the leader can serve slightly lagging
  * learners without reading the disk. Blocks are only appended, and never leave a gap.
  */
-export class BlockWindow {
+export class BlockCache {
   #blocks: (Block | undefined)[] = [];
   #head = 0;
   #bytes = 0;

@@ -1,6 +1,6 @@
 import type { Block } from './block.js';
 import { endOf, weightOfAll } from './block.js';
-import type { BlockWindow } from './block-cache.js';
+import type { BlockCache } from './block-cache.js';
 import { dropFirst } from './drop-first.js';
 import { LinkWindow } from './link-window.js';
 import type { Standing } from './messages.js';
@@ -113,7 +113,7 @@ export class LearnerProgress {
     return this.#inflight.length > 0 && now - this.#inflight[0]!.at > roundTripTicksMaxOf(ticks);
   }
 
-  report(window: BlockWindow): PeerProgress {
+  report(window: BlockCache): PeerProgress {
     const { id, synced, counts, durable } = this;
     return { id, synced, counts, durable, lagBytes: window.bytesAfter(durable) };
   }

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { DEFAULT_TIMING } from './options.js';
-import { SharedPause } from './long-write-pause.js';
+import { LongWritePause } from './long-write-pause.js';
 
-function excusedMs(pause: SharedPause): number {
+function excusedMs(pause: LongWritePause): number {
   let ms = 0;
   while (pause.onTick()) ms += DEFAULT_TIMING.tickMs;
   return ms;
@@ -15,13 +15,13 @@ it.each([
   [[300, 100, 300], 300],
   [[60_000], 2_000],
 ])('after long writes of %j ms, the peers get %i ms', (durationsMs, expectedMs) => {
-  const pause = new SharedPause(DEFAULT_TIMING);
+  const pause = new LongWritePause(DEFAULT_TIMING);
   for (const durationMs of durationsMs) pause.onLongWrite(durationMs);
   expect(excusedMs(pause)).toBe(expectedMs);
 });
 
 it('the time does not carry over to the next leader', () => {
-  const pause = new SharedPause(DEFAULT_TIMING);
+  const pause = new LongWritePause(DEFAULT_TIMING);
   pause.onLongWrite(1_000);
   pause.end();
   expect(excusedMs(pause)).toBe(0);

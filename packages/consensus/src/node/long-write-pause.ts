@@ -9,7 +9,7 @@ import type { TimingOptions } from './options.js';
  * Repeated long writes cannot hide a failure: the core limits for how long anything other than a
  * heartbeat counts, and a failed leader commits no further write.
  */
-export class SharedPause {
+export class LongWritePause {
   readonly #timing: TimingOptions;
   #ticksLeft = 0;
 

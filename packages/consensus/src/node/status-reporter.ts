@@ -12,7 +12,7 @@ export interface StatusSource {
   readonly isDiskFull: () => boolean;
   readonly logStore: Pick<LogStore, 'sizeBytes'>;
   readonly applier: Pick<Applier<unknown>, 'applied' | 'memberList'>;
-  readonly snapshots: Pick<Snapshots, 'newest' | 'isWithoutRoom'>;
+  readonly snapshots: Pick<Snapshots, 'newest' | 'isOutOfSpace'>;
 }
 
 /** Computes a node's status, and notifies listeners of its changes. */
@@ -71,7 +71,7 @@ export class StatusReporter {
       leader: this.#source.isAlive() ? status.leader : undefined,
       standing: core?.standing ?? 'fresh',
       writesRefused: this.#source.isDiskFull() ? 'the disk is full' : undefined,
-      snapshotsRefused: this.#source.snapshots.isWithoutRoom ? 'the disk is full' : undefined,
+      snapshotsRefused: this.#source.snapshots.isOutOfSpace ? 'the disk is full' : undefined,
       withdrawn: core?.withdrawn,
       leadsWithoutDisk: core?.leadsWithoutDisk,
       waitsForDisk: core?.waitsForDisk,

@@ -1,12 +1,12 @@
 import { useMemo } from 'preact/hooks';
 import { isStalled } from '../run/detect-stall.js';
 import { FAULTS } from '../texts/suggested-actions.js';
-import { More } from './lower-sections.js';
-import { Head, lessonHead, playHead } from './headline-bar.js';
+import { LowerSections } from './lower-sections.js';
+import { HeadlineBar, lessonHead, playHead } from './headline-bar.js';
 import type { Lab } from './lab-state.js';
-import { Logs } from './server-logs.js';
+import { ServerLogs } from './server-logs.js';
 import { Messages } from './messages.js';
-import { Ring } from './server-ring.js';
+import { ServerRing } from './server-ring.js';
 import { StoryPage } from './story-page.js';
 import { EventList } from './event-list.js';
 import { TimeBar } from './time-bar.js';
@@ -51,21 +51,21 @@ function PlayPage({ lab, player }: PlayProps) {
   useLab(lab, ({ player: now }) => [now?.isChecked]);
   const { route, fault } = lab;
   const { frame } = player;
-  const more = useMemo(() => <More lab={lab} player={player} />, [player, frame.bugs]);
+  const more = useMemo(() => <LowerSections lab={lab} player={player} />, [player, frame.bugs]);
   return (
     <main>
       <div class="screen">
-        <Head
+        <HeadlineBar
           {...(route.kind === 'lesson' ? lessonHead(lab, route) : playHead(lab, player))}
           isUnchecked={!player.isChecked && lab.randomRuns === undefined}
         />
         <section class="stage" aria-label="The servers">
-          <Ring frame={frame} lab={lab}>
+          <ServerRing frame={frame} lab={lab}>
             <span class="clients" aria-hidden="true">
               clients
             </span>
             <Messages lab={lab} />
-          </Ring>
+          </ServerRing>
           <p class="legend" aria-hidden="true">
             <span>
               <i class="cell kept">A</i> a write
@@ -93,7 +93,7 @@ function PlayPage({ lab, player }: PlayProps) {
           </div>
         </section>
         <div class="history">
-          <Logs frame={frame} hasClients />
+          <ServerLogs frame={frame} hasClients />
           <EventList lab={lab} player={player} />
         </div>
         <TimeBar lab={lab} player={player} />

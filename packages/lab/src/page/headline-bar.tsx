@@ -24,7 +24,7 @@ interface HeadProps extends Headline {
   readonly isBusy?: boolean;
 }
 
-export function Head({ above, title, text, isAlarm, offers, isUnchecked, isQuestion, isBusy }: HeadProps) {
+export function HeadlineBar({ above, title, text, isAlarm, offers, isUnchecked, isQuestion, isBusy }: HeadProps) {
   return (
     <section class={isAlarm ? 'head alarm' : 'head'}>
       <div role="status" aria-busy={isBusy}>

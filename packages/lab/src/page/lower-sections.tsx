@@ -5,7 +5,7 @@ import { LESSONS } from '../texts/lessons.js';
 import { demonstrationOf, MISTAKES } from '../texts/bug-descriptions.js';
 import type { PlayProps } from './use-lab.js';
 
-export function More({ lab, player }: PlayProps) {
+export function LowerSections({ lab, player }: PlayProps) {
   const switchTo = (bugs: string): void => {
     // Only a cluster that is still checked can show which rule the next bug breaks.
     if (player.isAtEnd || (bugs !== '' && !player.isChecked)) lab.open(FIRST_SCENE);

@@ -9,7 +9,7 @@ import { tint } from './geometry.js';
 /** The number of log positions that are shown. The stylesheet has the same number. */
 const COLUMNS = 12;
 
-export function Logs({ frame, hasClients = false }: { readonly frame: Frame; readonly hasClients?: boolean }) {
+export function ServerLogs({ frame, hasClients = false }: { readonly frame: Frame; readonly hasClients?: boolean }) {
   const after = Math.max(COLUMNS, ...frame.servers.map(({ last }) => last?.place ?? 0)) - COLUMNS;
   const committed = useMemo(() => <Committed frame={frame} after={after} />, [frame.committed, frame.lost, after]);
   const hasDashes = frame.committed.some(({ place }) => place > frame.committed.length);

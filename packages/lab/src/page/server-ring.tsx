@@ -15,7 +15,7 @@ interface RingProps {
   readonly children?: ComponentChildren;
 }
 
-export function Ring({ frame, lab, children }: RingProps) {
+export function ServerRing({ frame, lab, children }: RingProps) {
   const lines = useMemo(() => <Lines frame={frame} lab={lab} />, [frame.cuts, frame.servers.length, lab]);
   return (
     <div class="ring">

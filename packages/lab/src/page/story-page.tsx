@@ -1,7 +1,7 @@
 import { capitalise } from '../run/phrases.js';
 import type { Lab } from './lab-state.js';
-import { Logs } from './server-logs.js';
-import { Ring } from './server-ring.js';
+import { ServerLogs } from './server-logs.js';
+import { ServerRing } from './server-ring.js';
 import type { StoryRoute } from './route.js';
 
 /** Shows a scenario test as slides, each with a command, its output, and the cluster after it. */
@@ -15,10 +15,10 @@ export function StoryPage({ lab, route: { name, slides, number } }: { readonly l
         <p aria-live="polite">{narration}</p>
       </section>
       <section class="stage" aria-label="The servers">
-        <Ring frame={frame} />
+        <ServerRing frame={frame} />
       </section>
       <div class="history">
-        <Logs frame={frame} />
+        <ServerLogs frame={frame} />
         <pre role="status">
           <b>&gt; {command}</b>
           {outcome.map((line) => `\n${line}`)}

@@ -14,7 +14,7 @@ import type { Disk } from '../disk/disk.js';
 import { LogStoreError, systemCodeOf } from '../base/errors.js';
 import { META_FILE, sequenceOf, snapshotZxidOf, TEMPORARY_SUFFIX } from '../base/format.js';
 import { type HardStateSlots, readHardState } from './hard-state-file.js';
-import type { LogMap } from '../log/log-index.js';
+import type { LogIndex } from '../log/log-index.js';
 import { endsBefore, type LogScan, type ScanListener, scanLog } from '../log/log-scan.js';
 import { comparePosition } from '../log/segment-file.js';
 import { readSnapshotInfo, type SnapshotInfo, verifySnapshot } from '../snapshot/snapshot-file.js';
@@ -57,7 +57,7 @@ export interface DirectoryScan {
 export async function scanDirectory(
   disk: Disk,
   directory: string,
-  map: LogMap,
+  map: LogIndex,
   listener: ScanListener,
 ): Promise<DirectoryScan> {
   const names = await disk.list(directory);
@@ -128,7 +128,7 @@ export function salvageable({ fault, torn }: LogScan): readonly Block[] {
 }
 
 /** The salvageable blocks, if they directly follow a log that reaches the snapshot at `start`. */
-function continuation(log: LogScan, map: LogMap, start: Zxid): readonly Block[] {
+function continuation(log: LogScan, map: LogIndex, start: Zxid): readonly Block[] {
   const blocks = salvageable(log);
   const last = log.started ? map.last : start;
   return blocks.length > 0 && compareZxid(last, start) >= 0 && follows(blocks[0]!, last) ? blocks : [];
@@ -212,7 +212,7 @@ function damageReason(error: unknown): string {
 function faultsOf(
   hardState: HardStateSlots | undefined,
   log: LogScan,
-  map: LogMap,
+  map: LogIndex,
   newest: Zxid | undefined,
   bad: readonly BadSnapshot[],
   unreachable: boolean,

@@ -6,7 +6,7 @@ import { HARD_STATE_FILE } from '../base/format.js';
 import { readFrameBody, readFrameHeader } from '../log/frame.js';
 import { createHardState, HARD_STATE_ZERO, type HardStateRecord } from './hard-state-file.js';
 import type { LogFault, ScannedSegment } from '../log/log-scan.js';
-import type { LogMap } from '../log/log-index.js';
+import type { LogIndex } from '../log/log-index.js';
 import type { SegmentFile } from '../log/segment-file.js';
 import type { DirectoryScan } from './directory-scan.js';
 
@@ -43,7 +43,7 @@ export async function recoverDirectory(
   disk: Disk,
   directory: string,
   scan: DirectoryScan,
-  map: LogMap,
+  map: LogIndex,
 ): Promise<Recovery> {
   // The previous process may have died before it synced the directory, so sync its entries now.
   await disk.syncFolder(directory);
@@ -191,7 +191,7 @@ function segmentsBefore(scan: DirectoryScan): readonly ScannedSegment[] {
  */
 function joinWithSnapshot(
   scan: DirectoryScan,
-  map: LogMap,
+  map: LogIndex,
   newest: Zxid | undefined,
 ): { outcome: 'kept' | 'obsolete' | 'unreachable' } {
   const start = newest ?? ZXID_ZERO;

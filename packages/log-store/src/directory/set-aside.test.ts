@@ -3,7 +3,7 @@ import { BlockMaker } from '@zkl/consensus/testing';
 import { firstSeed, seedRange } from '@zkl/dev-tools/seeds';
 import { describe, expect, it } from 'vitest';
 import { DAMAGE_FILE } from '../base/format.js';
-import { LogMap } from '../log/log-index.js';
+import { LogIndex } from '../log/log-index.js';
 import { MemoryDisk } from '../disk/memory-disk.js';
 import { readDamage } from './damage-file.js';
 import { readHardState } from './hard-state-file.js';
@@ -163,7 +163,7 @@ describe('setting data aside', () => {
       const copy = device.fork({});
       copy.crash(seeded(firstSeed() + at));
       const disk = copy.attach();
-      const map = new LogMap(512);
+      const map = new LogIndex(512);
       const scan = await scanDirectory(disk, DIRECTORY, map, { onBlock: () => undefined, onTruncate: () => undefined });
       const { damage } = await recoverDirectory(disk, DIRECTORY, scan, map);
       // An older release must either report damage or find the store already empty.

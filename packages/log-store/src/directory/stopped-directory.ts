@@ -13,7 +13,7 @@ import {
 import type { Disk } from '../disk/disk.js';
 import { invariant, LogStoreError } from '../base/errors.js';
 import { type FolderIdentity, readIdentity } from './identity.js';
-import { LogMap } from '../log/log-index.js';
+import { LogIndex } from '../log/log-index.js';
 import { readFromDisk } from '../log/log-reader.js';
 import { nodeDisk } from '../disk/node-disk.js';
 import { Notes } from './notes-file.js';
@@ -60,7 +60,7 @@ export interface StoppedFolder {
  */
 export async function readStoppedFolder(directory: string, disk: Disk = nodeDisk()): Promise<StoppedFolder> {
   const identity = await readableIdentity(disk, directory);
-  const map = new LogMap(INDEX_EVERY_BYTES);
+  const map = new LogIndex(INDEX_EVERY_BYTES);
   const scan = await scanDirectory(disk, directory, map, { onBlock: () => undefined, onTruncate: () => undefined });
   const notes = new Notes(disk, directory);
   await notes.open();

@@ -14,7 +14,7 @@ type CacheRead = Exclude<LogRead, { readonly kind: 'gone' }>;
  * A size-limited cache of the newest blocks, which serves almost all reads by followers and
  * replays.
  */
-export class EntryCache {
+export class BlockCache {
   readonly #maxBytes: number;
   /**
    * The entries before `#head` are evicted. The array is compacted only occasionally, for speed.

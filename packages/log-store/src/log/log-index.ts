@@ -32,7 +32,7 @@ interface MutableRun extends Run {
  * The in-memory index of the log: which blocks are at which offsets of which segments. Segments are
  * append-only, even for truncations, so only this index says which blocks are still valid.
  */
-export class LogMap {
+export class LogIndex {
   readonly #indexEveryBytes: number;
   #runs: MutableRun[] = [];
   #base: Zxid = ZXID_ZERO;

@@ -3,7 +3,7 @@ import type { Disk, DiskFile } from '../disk/disk.js';
 import { LogStoreError, systemCodeOf } from '../base/errors.js';
 import { FRAME_HEADER_BYTES } from '../base/format.js';
 import { nextFrameAt, readFrameBody, readFrameHeader } from './frame.js';
-import type { LogMap, Run } from './log-index.js';
+import type { LogIndex, Run } from './log-index.js';
 import { RECORD_HEADER_BYTES } from '../base/format.js';
 
 const WINDOW_BYTES_MIN = 65_536;
@@ -33,7 +33,7 @@ export interface ReadAhead {
  */
 export async function readFromDisk(
   disk: Disk,
-  map: LogMap,
+  map: LogIndex,
   after: Zxid,
   maxBytes: number,
   ahead: ReadAhead = {},

@@ -15,7 +15,7 @@ import { SEGMENT_HEADER_BYTES } from '../base/format.js';
 import { decodeSegmentHeader } from './segment-header.js';
 import { comparePosition, type LogPosition, type SegmentFile } from './segment-file.js';
 import { type ScannedFrame, scanSegment, type SegmentTail } from './segment-scan.js';
-import type { LogMap } from './log-index.js';
+import type { LogIndex } from './log-index.js';
 
 /**
  * The maximum padding for a segment file that is shorter than its header claims. It limits the
@@ -92,7 +92,7 @@ export async function scanLog(
   disk: Disk,
   directory: string,
   names: readonly { readonly name: string; readonly sequence: number }[],
-  map: LogMap,
+  map: LogIndex,
   listener: ScanListener,
 ): Promise<LogScan> {
   const scanner = new Scanner(map, listener);
@@ -101,7 +101,7 @@ export async function scanLog(
 }
 
 class Scanner {
-  readonly #map: LogMap;
+  readonly #map: LogIndex;
   readonly #listener: ScanListener;
   readonly #segments: ScannedSegment[] = [];
   readonly #truncations: Truncation[] = [];
@@ -113,7 +113,7 @@ class Scanner {
   /** Holds one segment after another. Separate buffers would add up until V8 frees them. */
   #buffer: ArrayBufferLike | undefined;
 
-  constructor(map: LogMap, listener: ScanListener) {
+  constructor(map: LogIndex, listener: ScanListener) {
     this.#map = map;
     this.#listener = listener;
   }

@@ -4,7 +4,7 @@ import type { Disk, DiskFile } from '../disk/disk.js';
 import { diskError, invariant, isDiskFull } from '../base/errors.js';
 import { CONTROL_RESERVE_BYTES, FRAME_HEADER_BYTES, SEGMENT_HEADER_BYTES } from '../base/format.js';
 import { bodyThatFits, encodeFrame, frameBytes, nextFrameAt } from './frame.js';
-import { GrowthPace } from './preallocation-pacer.js';
+import { PreallocationPacer } from './preallocation-pacer.js';
 import { recordOf } from './record.js';
 import { createSegment, type LogPosition, type SegmentFile } from './segment-file.js';
 
@@ -58,7 +58,7 @@ export class LogWriter {
   readonly #ready: SegmentFile[];
   #nextSequence: number;
   #preparing: Promise<void> | undefined;
-  #pace: GrowthPace | undefined;
+  #pace: PreallocationPacer | undefined;
   #isClosing = false;
   /** The offset in the active segment from which the next segment is preallocated. */
   #prepareFrom: number;
@@ -224,7 +224,7 @@ export class LogWriter {
 
   async #prepareNext(): Promise<void> {
     const { segmentBytes } = this.#options;
-    this.#pace = new GrowthPace(this.#active.end, this.#active.id.sizeBytes);
+    this.#pace = new PreallocationPacer(this.#active.end, this.#active.id.sizeBytes);
     try {
       this.#ready.push(await makeSegment(this.#options, this.#nextSequence++, segmentBytes, this.#pace));
     } catch (error) {
@@ -269,7 +269,7 @@ async function makeSegment(
   options: LogWriterOptions,
   sequence: number,
   sizeBytes: number,
-  pace?: GrowthPace,
+  pace?: PreallocationPacer,
 ): Promise<SegmentFile> {
   const header = { sequence, saltLow: options.random(), saltHigh: options.random(), sizeBytes };
   try {

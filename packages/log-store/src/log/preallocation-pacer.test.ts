@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { GrowthPace } from './preallocation-pacer.js';
+import { PreallocationPacer } from './preallocation-pacer.js';
 
 /** Waits for the fractions 0, 0.5 and 1 in turn, and records those that the pace has allowed. */
-function reached(pace: GrowthPace): { readonly shares: number[]; readonly settled: () => Promise<void> } {
+function reached(pace: PreallocationPacer): { readonly shares: number[]; readonly settled: () => Promise<void> } {
   const shares: number[] = [];
   const work = async (): Promise<void> => {
     for (const share of [0, 0.5, 1]) {
@@ -15,7 +15,7 @@ function reached(pace: GrowthPace): { readonly shares: number[]; readonly settle
 }
 
 it('preallocation advances as the log grows, and finishes before the segment is full', async () => {
-  const pace = new GrowthPace(1_000, 2_000);
+  const pace = new PreallocationPacer(1_000, 2_000);
   const { shares, settled } = reached(pace);
   await settled();
   expect(shares).toEqual([0]);
@@ -31,7 +31,7 @@ it('preallocation advances as the log grows, and finishes before the segment is 
 });
 
 it('preallocation stops waiting for the log to grow after hurry()', async () => {
-  const pace = new GrowthPace(0, 1_000);
+  const pace = new PreallocationPacer(0, 1_000);
   const { shares, settled } = reached(pace);
   await settled();
   pace.hurry();
@@ -40,7 +40,7 @@ it('preallocation stops waiting for the log to grow after hurry()', async () => 
 });
 
 it('preallocating the next log segment fails after abandon()', async () => {
-  const pace = new GrowthPace(0, 1_000);
+  const pace = new PreallocationPacer(0, 1_000);
   const work = pace.reaches(0.5);
   pace.abandon();
   await expect(work).rejects.toThrow('closed before its next segment');

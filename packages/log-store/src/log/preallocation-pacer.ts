@@ -12,7 +12,7 @@ const SHARE = 0.75;
  * Reusing old segments would avoid the zero-filling, but recovery relies on the zeros to
  * distinguish a torn write from damage.
  */
-export class GrowthPace {
+export class PreallocationPacer {
   readonly #from: number;
   readonly #bytes: number;
   #position: number;

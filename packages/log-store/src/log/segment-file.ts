@@ -1,6 +1,6 @@
 import type { Disk, DiskFile } from '../disk/disk.js';
 import { SEGMENT_HEADER_BYTES, TEMPORARY_SUFFIX, segmentName } from '../base/format.js';
-import type { GrowthPace } from './preallocation-pacer.js';
+import type { PreallocationPacer } from './preallocation-pacer.js';
 import { encodeSegmentHeader, type SegmentHeader } from './segment-header.js';
 
 /** A segment of the log on disk. */
@@ -44,7 +44,7 @@ export async function createSegment(
   disk: Disk,
   directory: string,
   header: SegmentHeader,
-  pace?: GrowthPace,
+  pace?: PreallocationPacer,
 ): Promise<SegmentFile> {
   const path = `${directory}/${segmentName(header.sequence)}`;
   const temporary = path + TEMPORARY_SUFFIX;
@@ -61,7 +61,12 @@ export async function createSegment(
   return { id: header, path, end: SEGMENT_HEADER_BYTES, sizeBytes: header.sizeBytes };
 }
 
-async function fill(disk: Disk, path: string, header: SegmentHeader, pace: GrowthPace | undefined): Promise<void> {
+async function fill(
+  disk: Disk,
+  path: string,
+  header: SegmentHeader,
+  pace: PreallocationPacer | undefined,
+): Promise<void> {
   const file = await disk.open(path, 'create');
   try {
     await writeZeros(file, header.sizeBytes, pace);
@@ -72,7 +77,7 @@ async function fill(disk: Disk, path: string, header: SegmentHeader, pace: Growt
   }
 }
 
-async function writeZeros(file: DiskFile, sizeBytes: number, pace: GrowthPace | undefined): Promise<void> {
+async function writeZeros(file: DiskFile, sizeBytes: number, pace: PreallocationPacer | undefined): Promise<void> {
   const zeros = new Uint8Array(Math.min(FILL_CHUNK_BYTES, sizeBytes));
   const chunksPerSync = pace === undefined ? CHUNKS_PER_SYNC : 1;
   let pieces = 0;

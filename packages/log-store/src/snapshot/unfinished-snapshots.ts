@@ -4,7 +4,7 @@ type Chunks = AsyncIterable<Uint8Array>;
  * The snapshots that are being written. A closing store must wait for their disk operations, but
  * not for their sources, which may be stalled or waiting for the close.
  */
-export class SnapshotWrites {
+export class UnfinishedSnapshots {
   readonly #running = new Set<Promise<void>>();
   /** For each source, the function that ends the latest wait for a chunk. */
   readonly #interrupts = new Map<Chunks, () => void>();

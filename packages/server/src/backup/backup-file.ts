@@ -98,10 +98,10 @@ export function readBackupHead(file: string): Promise<BackupHead> {
  * Lists the paths of the backup files in a directory. It omits the `._NAME` files in which macOS
  * stores the attributes of each file in archives and on file shares.
  */
-export async function backupsIn(folder: string): Promise<string[]> {
-  const entries = await readdir(folder, { withFileTypes: true });
+export async function backupsIn(directory: string): Promise<string[]> {
+  const entries = await readdir(directory, { withFileTypes: true });
   const names = entries.filter((entry) => entry.isFile() || entry.isSymbolicLink()).map(({ name }) => name);
-  return names.filter((name) => name.endsWith('.zklb') && !name.startsWith('._')).map((name) => join(folder, name));
+  return names.filter((name) => name.endsWith('.zklb') && !name.startsWith('._')).map((name) => join(directory, name));
 }
 
 function idOf(hex: string | undefined): Uint8Array | undefined {

@@ -5,7 +5,7 @@ import { FileTrace } from '@zkl/dev-tools/file-trace';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { corrupt, directoryOfTest, TestLog, uuidOf, writeBackup } from '../testing/test-backups.js';
 import { listFollowFiles } from './follow-files.js';
-import { FollowFolder } from './follow-directory.js';
+import { FollowDirectory } from './follow-directory.js';
 import {
   followCluster,
   loadBackup,
@@ -164,7 +164,7 @@ describe('a continuous backup', () => {
   });
 
   it('refuses a directory that is in use, or has only other files', async () => {
-    const other = await FollowFolder.open(directory);
+    const other = await FollowDirectory.open(directory);
     await expect(follow([])).rejects.toMatchObject({ code: 'BACKUP_UNUSABLE' });
     await other[Symbol.asyncDispose]();
     await writeFile(join(directory, 'notes.txt'), '');

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { compareZxid } from '@zkl/consensus';
 import { nudgeThreadPool } from '@zkl/log-store/internal';
 import { zxidToBigint } from '../base/zxid-codec.js';
-import { FollowFolder } from './follow-directory.js';
+import { FollowDirectory } from './follow-directory.js';
 import type { LogAppender } from './log-file.js';
 import { checkSetupArguments } from '../base/setup-arguments.js';
 
@@ -69,10 +69,10 @@ export async function followCluster(source: FollowSource, path: string, options:
     if (!Number.isSafeInteger(value) || value < 1) throw new RangeError(`${name} must be an integer above 0`);
   }
   using _ = nudgeThreadPool();
-  await using folder = await FollowFolder.open(path);
-  const damage = await folder.resume();
+  await using directory = await FollowDirectory.open(path);
+  const damage = await directory.resume();
   if (damage !== undefined) options.onEvent?.({ kind: 'gap', reason: damage });
-  await new Follower(source, folder, options).run();
+  await new Follower(source, directory, options).run();
 }
 
 /** A full backup that is being saved in the background while the log is still copied. */
@@ -84,17 +84,17 @@ interface Saving {
 
 class Follower {
   readonly #source: FollowSource;
-  readonly #folder: FollowFolder;
+  readonly #directory: FollowDirectory;
   readonly #options: FollowOptions;
   #saving: Saving | undefined;
   #savedAtMs: number;
   #lastEventKind: FollowEvent['kind'] | undefined;
 
-  constructor(source: FollowSource, folder: FollowFolder, options: FollowOptions) {
+  constructor(source: FollowSource, directory: FollowDirectory, options: FollowOptions) {
     this.#source = source;
-    this.#folder = folder;
+    this.#directory = directory;
     this.#options = options;
-    this.#savedAtMs = Math.min(folder.newest?.savedAtMs ?? 0, Date.now());
+    this.#savedAtMs = Math.min(directory.newest?.savedAtMs ?? 0, Date.now());
   }
 
   async run(): Promise<void> {
@@ -107,7 +107,7 @@ class Follower {
   }
 
   async #step(): Promise<void> {
-    const { log, incoming } = this.#folder;
+    const { log, incoming } = this.#directory;
     if (log === undefined) {
       await this.#abandonSaving();
       await this.#source.save(incoming, this.#options.signal);
@@ -128,7 +128,7 @@ class Follower {
     const page = await this.#source.readLog({ history: log.head.history, after }, this.#options.signal);
     if (page === undefined) {
       this.#emit({ kind: 'gap', reason: `no server has the log that follows 0x${after.toString(16)}` });
-      await this.#folder.endLog();
+      await this.#directory.endLog();
       return this.#pause(1);
     }
     await log.append(page.records, page.digest);
@@ -139,14 +139,14 @@ class Follower {
 
   async #saveIfDue(): Promise<void> {
     const { everyBytes = EVERY_BYTES, everyMs = DAY_MS } = this.#options;
-    const { log, newest, incoming } = this.#folder;
+    const { log, newest, incoming } = this.#directory;
     if (log === undefined || newest === undefined) return;
     // A new log file was started for a full backup that then failed, so that backup is still due.
     const isPending = compareZxid(log.head.after, newest.zxid) > 0;
     const isLong = log.bytes >= everyBytes && compareZxid(log.last, newest.zxid) > 0;
     // The last backup seems to lie in the future once a clock that was ahead has been corrected.
     if (!isPending && !isLong && Math.abs(Date.now() - this.#savedAtMs) < everyMs) return;
-    if (!isPending) await this.#folder.beginLog();
+    if (!isPending) await this.#directory.beginLog();
     const abort = new AbortController();
     const saving = { abort, done: this.#source.save(incoming, abort.signal), hasEnded: false };
     this.#saving = saving;
@@ -155,10 +155,10 @@ class Follower {
 
   async #adopt(): Promise<void> {
     const { keep, onEvent } = this.#options;
-    const path = await this.#folder.adopt();
+    const path = await this.#directory.adopt();
     this.#savedAtMs = Date.now();
-    if (keep !== undefined) await this.#folder.prune(keep);
-    onEvent?.({ kind: 'saved', path, zxid: zxidToBigint(this.#folder.newest!.zxid) });
+    if (keep !== undefined) await this.#directory.prune(keep);
+    onEvent?.({ kind: 'saved', path, zxid: zxidToBigint(this.#directory.newest!.zxid) });
   }
 
   async #abandonSaving(): Promise<void> {

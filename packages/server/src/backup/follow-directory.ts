@@ -15,35 +15,35 @@ const HARMLESS = /^(?:\.|lost\+found$|lock$|lock-)/;
 /**
  * Manages the directory of `zkl backup follow`. A lock ensures that only one process writes to it.
  */
-export class FollowFolder implements AsyncDisposable {
+export class FollowDirectory implements AsyncDisposable {
   /** The temporary path of a new backup, until `adopt` renames it. */
   readonly incoming: string;
-  readonly #folder: string;
+  readonly #directory: string;
   readonly #lock: FolderLock;
   #chain = 0;
   #newest: BackupHead | undefined;
   #log: LogAppender | undefined;
 
-  private constructor(folder: string, lock: FolderLock) {
-    this.incoming = join(folder, 'follow-incoming.part');
-    this.#folder = folder;
+  private constructor(directory: string, lock: FolderLock) {
+    this.incoming = join(directory, 'follow-incoming.part');
+    this.#directory = directory;
     this.#lock = lock;
   }
 
   /** Creates the directory if needed, and locks it. @throws BackupError */
-  static async open(folder: string): Promise<FollowFolder> {
-    await makePrivateDirectory(folder);
-    const foreign = (await readdir(folder)).find((name) => !HARMLESS.test(name) && !UNFINISHED.test(name));
-    if (foreign !== undefined && !(await isFollowFolder(folder))) {
-      throw unusable(`${folder} contains other files, such as ${foreign}: use a new or empty directory`);
+  static async open(directory: string): Promise<FollowDirectory> {
+    await makePrivateDirectory(directory);
+    const foreign = (await readdir(directory)).find((name) => !HARMLESS.test(name) && !UNFINISHED.test(name));
+    if (foreign !== undefined && !(await isFollowFolder(directory))) {
+      throw unusable(`${directory} contains other files, such as ${foreign}: use a new or empty directory`);
     }
-    const lock = await lockFolder(folder).catch((error: unknown) => {
+    const lock = await lockFolder(directory).catch((error: unknown) => {
       const isInUse = error instanceof LogStoreError && error.code === 'FOLDER_IN_USE';
       throw isInUse
-        ? unusable(`another process is already writing backups to ${folder}: the file "lock" there identifies it`)
+        ? unusable(`another process is already writing backups to ${directory}: the file "lock" there identifies it`)
         : error;
     });
-    return new FollowFolder(folder, lock);
+    return new FollowDirectory(directory, lock);
   }
 
   /** The header of the newest backup. */
@@ -65,8 +65,8 @@ export class FollowFolder implements AsyncDisposable {
    * @returns A description of the damage if the last log cannot be continued.
    */
   async resume(): Promise<string | undefined> {
-    for (const name of await readdir(this.#folder)) if (UNFINISHED.test(name)) await rm(join(this.#folder, name));
-    const { backups, logs } = await listFollowFiles(this.#folder);
+    for (const name of await readdir(this.#directory)) if (UNFINISHED.test(name)) await rm(join(this.#directory, name));
+    const { backups, logs } = await listFollowFiles(this.#directory);
     const [backup, log] = [backups.at(-1), logs.at(-1)];
     this.#chain = Math.max(backup?.chain ?? 0, log?.chain ?? 0);
     if (backup === undefined) return undefined;
@@ -95,14 +95,14 @@ export class FollowFolder implements AsyncDisposable {
       const name = ({ clusterId, history }: BackupHead): string =>
         `"${clusterId}" with cluster UUID ${history ?? 'none'}`;
       throw unusable(
-        `${this.#folder} belongs to cluster ${name(before)}, but the servers belong to ${name(head)}, which was not restored from it: check the endpoints, or use another directory`,
+        `${this.#directory} belongs to cluster ${name(before)}, but the servers belong to ${name(head)}, which was not restored from it: check the endpoints, or use another directory`,
       );
     }
     if (head.history !== before?.history) await this.endLog();
     if (this.#log === undefined) this.#chain += 1;
-    const path = followPath(this.#folder, this.#chain, head.zxid, 'zklb');
+    const path = followPath(this.#directory, this.#chain, head.zxid, 'zklb');
     await renameFile(this.incoming, path);
-    await nodeDisk().syncFolder(this.#folder);
+    await nodeDisk().syncFolder(this.#directory);
     this.#newest = head;
     if (this.#log === undefined) await this.beginLog();
     return path;
@@ -113,7 +113,7 @@ export class FollowFolder implements AsyncDisposable {
     const { history, zxid } = this.#newest!;
     const after = this.#log?.last ?? zxid;
     await this.endLog();
-    this.#log = await LogAppender.create(followPath(this.#folder, this.#chain, after, 'zklw'), { history, after });
+    this.#log = await LogAppender.create(followPath(this.#directory, this.#chain, after, 'zklw'), { history, after });
   }
 
   async endLog(): Promise<void> {
@@ -123,9 +123,9 @@ export class FollowFolder implements AsyncDisposable {
 
   /** Deletes the files that the newest `keep` backups do not need. */
   async prune(keep: number): Promise<void> {
-    for (const { path } of prunable(await listFollowFiles(this.#folder), keep)) {
+    for (const { path } of prunable(await listFollowFiles(this.#directory), keep)) {
       await rm(path, { force: true });
-      await nodeDisk().syncFolder(this.#folder);
+      await nodeDisk().syncFolder(this.#directory);
     }
   }
 

@@ -20,18 +20,23 @@ export interface FollowFiles {
 
 const NAME = /^follow-(\d{8})-([0-9a-f]{8})([0-9a-f]{8})\.zkl[bw]$/;
 
-export function followPath(folder: string, chain: number, { epoch, counter }: Zxid, ending: 'zklb' | 'zklw'): string {
+export function followPath(
+  directory: string,
+  chain: number,
+  { epoch, counter }: Zxid,
+  ending: 'zklb' | 'zklw',
+): string {
   const digits = (number: number, radix: number): string => number.toString(radix).padStart(8, '0');
-  return join(folder, `follow-${digits(chain, 10)}-${digits(epoch, 16)}${digits(counter, 16)}.${ending}`);
+  return join(directory, `follow-${digits(chain, 10)}-${digits(epoch, 16)}${digits(counter, 16)}.${ending}`);
 }
 
-export async function listFollowFiles(folder: string): Promise<FollowFiles> {
-  const names = await readdir(folder).catch(unreadable(folder));
+export async function listFollowFiles(directory: string): Promise<FollowFiles> {
+  const names = await readdir(directory).catch(unreadable(directory));
   const files = names.sort().flatMap((name) => {
     const [, chain, epoch = '', counter = ''] = NAME.exec(name) ?? [];
     if (chain === undefined) return [];
     const zxid = { epoch: parseInt(epoch, 16), counter: parseInt(counter, 16) };
-    return { path: join(folder, name), chain: Number(chain), zxid };
+    return { path: join(directory, name), chain: Number(chain), zxid };
   });
   return {
     backups: files.filter(({ path }) => path.endsWith('.zklb')),

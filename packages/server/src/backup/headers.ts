@@ -47,7 +47,7 @@ export interface BackupHead {
 }
 
 /** The header of a log file written by `zkl backup follow`. */
-export interface LogHead {
+export interface LogHeader {
   readonly history?: string | undefined;
   /** The zxid that precedes the file's first block. */
   readonly after: Zxid;
@@ -96,7 +96,7 @@ const backupHead = backupOrigin.extend({
   znodes: count,
 });
 
-export function encodeHead(head: BackupHead | LogHead): Uint8Array {
+export function encodeHead(head: BackupHead | LogHeader): Uint8Array {
   return Buffer.from(JSON.stringify(head));
 }
 
@@ -110,7 +110,7 @@ export async function beginBackup(frames: FrameReader): Promise<BackupHead> {
 }
 
 /** Reads and validates the header of a log file. */
-export async function beginLog(frames: FrameReader): Promise<LogHead> {
+export async function beginLog(frames: FrameReader): Promise<LogHeader> {
   return parse(frames, logHead, await frames.begin('log'));
 }
 

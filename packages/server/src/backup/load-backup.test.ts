@@ -9,7 +9,7 @@ import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { inspectFollowFolder } from '../bin/inspect-follow.js';
 import { writeBackup } from '../testing/test-backups.js';
 import { followPath } from './follow-files.js';
-import { FollowFolder } from './follow-directory.js';
+import { FollowDirectory } from './follow-directory.js';
 import { FRAME, FrameWriter, withFrames } from './frames.js';
 import { loadBackup } from './load-backup.js';
 import { LogAppender } from './log-file.js';
@@ -149,7 +149,7 @@ it(
     await inspectFollowFolder(folder, {});
     expect(warn.mock.calls).toEqual([[UPGRADE.message]]);
 
-    await using followed = await FollowFolder.open(folder);
+    await using followed = await FollowDirectory.open(folder);
     await followed.resume();
     expect(followed.log?.last).toEqual(zxidAt(3));
   },
@@ -168,7 +168,7 @@ it.each([
   await appendFile(file, Buffer.concat(new FrameWriter(checksum).frame(frameKind, record)));
   await expectUpgradeAdvice();
   await expect(inspectFollowFolder(folder, {})).rejects.toMatchObject({ ...UPGRADE, code: 'CONFIGURATION' });
-  await using followed = await FollowFolder.open(folder);
+  await using followed = await FollowDirectory.open(folder);
   await expect(followed.resume()).rejects.toMatchObject(UPGRADE);
 });
 

@@ -20,7 +20,7 @@ import { withFrames } from './frames.js';
 import { beginLog } from './headers.js';
 import { decodeLog, type LogVisitor } from './log-file.js';
 import { searchFollowFiles } from './search-follow-files.js';
-import { isAfter, isEpochStart, momentOf, showMoment, writesWanted, type Until } from './restore-point.js';
+import { isAfter, isEpochStart, momentOf, formatMoment, writesWanted, type Until } from './restore-point.js';
 
 /** A restored state, and the header of the backup file that it is based on. */
 export interface LoadedBackup extends RestoredFile {
@@ -43,7 +43,7 @@ export async function loadBackup(path: string, until?: Until): Promise<LoadedBac
   const last = momentOf(loaded.state);
   if (until === undefined || !('zxid' in until) || sameZxid(last.zxid, until.zxid)) return loaded;
   if (isEpochStart(until.zxid) && compareZxid(loaded.latestZxid, until.zxid) > 0) return loaded;
-  throw unusable(`${path} has no write ${formatZxid(until.zxid)}: the last one before it is ${showMoment(last)}`);
+  throw unusable(`${path} has no write ${formatZxid(until.zxid)}: the last one before it is ${formatMoment(last)}`);
 }
 
 async function loadFile(path: string, until: Until | undefined): Promise<LoadedBackup> {
@@ -51,25 +51,25 @@ async function loadFile(path: string, until: Until | undefined): Promise<LoadedB
   const { head } = restored;
   const last = lastWriteIn(restored);
   if (isAfter(last, until))
-    throw unusable(`${path} contains the state at ${showMoment(last)}, and cannot restore an earlier one`);
+    throw unusable(`${path} contains the state at ${formatMoment(last)}, and cannot restore an earlier one`);
   return { ...restored, latestZxid: head.zxid, latestList: head.memberList, warnings: [] };
 }
 
-async function loadFolder(folder: string, until: Until | undefined): Promise<LoadedBackup> {
-  const files = await listWhole(folder);
-  if (until === undefined || 'zxid' in until) return loadFiles(folder, files, until?.zxid);
-  const found = (await searchFollowFiles(folder, files, until.timeMs)).resolve();
-  if (found === undefined) throw await noEarlierState(folder, files);
-  const loaded = await loadFiles(folder, files, found.zxid, found.chain);
+async function loadFolder(directory: string, until: Until | undefined): Promise<LoadedBackup> {
+  const files = await listWhole(directory);
+  if (until === undefined || 'zxid' in until) return loadFiles(directory, files, until?.zxid);
+  const found = (await searchFollowFiles(directory, files, until.timeMs)).resolve();
+  if (found === undefined) throw await noEarlierState(directory, files);
+  const loaded = await loadFiles(directory, files, found.zxid, found.chain);
   return { ...loaded, warnings: [...found.warnings, ...loaded.warnings] };
 }
 
 /** @param chain - The chain that has `until`. Default: the last that starts at or before it. */
-async function loadFiles(folder: string, files: FollowFiles, until?: Zxid, chain?: number): Promise<LoadedBackup> {
+async function loadFiles(directory: string, files: FollowFiles, until?: Zxid, chain?: number): Promise<LoadedBackup> {
   const backup = files.backups
     .filter((file) => chain === undefined || file.chain === chain)
     .findLast(({ zxid }) => until === undefined || compareZxid(zxid, until) <= 0);
-  if (backup === undefined) throw await noEarlierState(folder, files);
+  if (backup === undefined) throw await noEarlierState(directory, files);
   let replay = await replayFrom(backup, logsAfter(backup, files), until);
   const previous = files.backups[files.backups.indexOf(backup) - 1];
   if (replay.digests.mismatch !== undefined && previous?.chain === backup.chain) {
@@ -84,9 +84,9 @@ async function loadFiles(folder: string, files: FollowFiles, until?: Zxid, chain
   if (until === undefined) requireConfirmed(replay);
   const next = files.backups[files.backups.indexOf(backup) + 1];
   if (!isReached && next !== undefined) {
-    const from = showMoment(momentOf(restored.state));
-    const to = showMoment(await readBackupHead(next.path));
-    throw unusable(`${folder} has no log between ${from} and ${to}: restore to one of these two zxids`);
+    const from = formatMoment(momentOf(restored.state));
+    const to = formatMoment(await readBackupHead(next.path));
+    throw unusable(`${directory} has no log between ${from} and ${to}: restore to one of these two zxids`);
   }
   const warnings =
     digests.mismatch === undefined ? [] : [`The restored state is not verified: ${digests.mismatch.message}.`];
@@ -109,16 +109,16 @@ export function requireConfirmed({ digests: { mismatch, confirmed }, state }: Re
  *
  * @throws BackupError
  */
-export async function listWhole(folder: string): Promise<FollowFiles> {
-  const files = await listFollowFiles(folder);
+export async function listWhole(directory: string): Promise<FollowFiles> {
+  const files = await listFollowFiles(directory);
   const log = files.logs.at(-1);
   if (log === undefined || log.chain <= (files.backups.at(-1)?.chain ?? -1)) return files;
   throw new BackupError('BACKUP_DAMAGED', `the full backup that ${log.path} continues is missing`);
 }
 
-async function noEarlierState(folder: string, { backups }: FollowFiles): Promise<BackupError> {
+async function noEarlierState(directory: string, { backups }: FollowFiles): Promise<BackupError> {
   return unusable(
-    `${folder} starts at ${showMoment(await readBackupHead(backups[0]!.path))}, and has no earlier state`,
+    `${directory} starts at ${formatMoment(await readBackupHead(backups[0]!.path))}, and has no earlier state`,
   );
 }
 

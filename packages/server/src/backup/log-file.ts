@@ -5,7 +5,7 @@ import { endOf, formatZxid, sameZxid, type Block, type Zxid } from '@zkl/consens
 import { renameFile, nodeDisk } from '@zkl/log-store';
 import { BackupError } from './backup-error.js';
 import { FRAME, FrameWriter, openingOf, withFrames, type FrameReader } from './frames.js';
-import { beginLog, encodeHead, type LogHead } from './headers.js';
+import { beginLog, encodeHead, type LogHeader } from './headers.js';
 import { newerLevelIn } from './level-too-new.js';
 import { splitRecords } from './records.js';
 
@@ -23,7 +23,7 @@ export interface LogVisitor {
  * @returns The last zxid of the last block that was read.
  * @throws BackupError
  */
-export async function decodeLog(frames: FrameReader, wanted: LogHead, visitor: LogVisitor = {}): Promise<Zxid> {
+export async function decodeLog(frames: FrameReader, wanted: LogHeader, visitor: LogVisitor = {}): Promise<Zxid> {
   const head = await beginLog(frames);
   if (head.history !== wanted.history)
     throw frames.damaged('the log has a different cluster UUID than the backup before it');
@@ -62,7 +62,7 @@ export async function decodeLog(frames: FrameReader, wanted: LogHead, visitor: L
 
 /** Appends blocks to a log file. After a failed append, the file must be reopened. */
 export class LogAppender {
-  readonly head: LogHead;
+  readonly head: LogHeader;
   readonly #file: FileHandle;
   readonly #writer: FrameWriter;
   #last: Zxid;
@@ -70,7 +70,7 @@ export class LogAppender {
   /** The last digest in the file. */
   #digest: string | undefined;
 
-  private constructor(file: FileHandle, head: LogHead, last: Zxid, { bytes, checksum }: FrameReader['position']) {
+  private constructor(file: FileHandle, head: LogHeader, last: Zxid, { bytes, checksum }: FrameReader['position']) {
     this.head = head;
     this.#file = file;
     this.#writer = new FrameWriter(checksum);
@@ -79,7 +79,7 @@ export class LogAppender {
   }
 
   /** Creates a log file. It is renamed to `path` only after its header is durable. */
-  static async create(path: string, head: LogHead): Promise<LogAppender> {
+  static async create(path: string, head: LogHeader): Promise<LogAppender> {
     const bytes = Buffer.concat([openingOf('log'), ...new FrameWriter().frame(FRAME.head, encodeHead(head))]);
     await writeFile(`${path}.part`, bytes, { mode: 0o600, flush: true });
     await renameFile(`${path}.part`, path);
@@ -92,7 +92,7 @@ export class LogAppender {
    *
    * @throws BackupError
    */
-  static async open(path: string, head: LogHead): Promise<LogAppender> {
+  static async open(path: string, head: LogHeader): Promise<LogAppender> {
     let lastDigest: string | undefined;
     const onDigest = (digest: string): void => void (lastDigest = digest);
     const { last, position } = await withFrames(path, async (frames) => {

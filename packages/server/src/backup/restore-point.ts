@@ -15,7 +15,7 @@ export function momentOf({ appliedZxid, lastWriteMs }: ZnodeStateMachine): Momen
   return { zxid: appliedZxid, timeMs: lastWriteMs };
 }
 
-export function showMoment({ zxid, timeMs }: Moment): string {
+export function formatMoment({ zxid, timeMs }: Moment): string {
   return `${formatZxid(zxid)} (${new Date(timeMs).toISOString()})`;
 }
 

@@ -1,6 +1,6 @@
 import { compareZxid, endOf, type Block, type Zxid } from '@zkl/consensus';
 import { unusable } from './backup-error.js';
-import { showMoment, type Moment } from './restore-point.js';
+import { formatMoment, type Moment } from './restore-point.js';
 
 /** The ordinary difference between two clocks. */
 const SKEW_MS_MAX = 5_000;
@@ -117,13 +117,13 @@ export class TimeSearch {
       const why =
         start === undefined
           ? `the leader's clock was set back, and passed ${time} more than once`
-          : `the log starts at ${showMoment(start)}, and reaches ${time} only after the leader's clock was set back`;
+          : `the log starts at ${formatMoment(start)}, and reaches ${time} only after the leader's clock was set back`;
       throw unusable(`${why}. Give a zxid: ${all.slice(0, CROSSINGS_SHOWN_MAX).map(showCrossing).join('; or ')}`);
     }
     const { next, gap, ...found } = all[0];
     if (gap !== undefined) throw gap;
     if (next === undefined || !this.#isFuture(next.timeMs)) return { ...found, warnings: [] };
-    const warning = `The writes from ${showMoment(next)} on are left out. The leader's clock was ahead, so some may be older than the given time: to keep them, give a zxid.`;
+    const warning = `The writes from ${formatMoment(next)} on are left out. The leader's clock was ahead, so some may be older than the given time: to keep them, give a zxid.`;
     return { ...found, warnings: [warning] };
   }
 
@@ -144,5 +144,5 @@ export class TimeSearch {
 
 function showCrossing(crossing: Crossing): string {
   const { next } = crossing;
-  return `${showMoment(crossing)}, ${next ? `followed by a write of ${new Date(next.timeMs).toISOString()}` : 'the last write'}`;
+  return `${formatMoment(crossing)}, ${next ? `followed by a write of ${new Date(next.timeMs).toISOString()}` : 'the last write'}`;
 }

@@ -39,8 +39,8 @@ async function filesAt(path: string): Promise<string[]> {
   return files;
 }
 
-async function verifyFollowFolder(folder: string): Promise<VerifiedRange[]> {
-  const files = await listWhole(folder);
+async function verifyFollowFolder(directory: string): Promise<VerifiedRange[]> {
+  const files = await listWhole(directory);
   const { backups, logs } = files;
   const ranges: VerifiedRange[] = [];
   let verifiedChain: number | undefined;

@@ -1,11 +1,11 @@
 import { DURATION_BUCKETS_S } from '@zkl/wire';
 import { Histogram, Registry } from 'prom-client';
 import { expect, it } from 'vitest';
-import { Durations } from './duration-histogram.js';
+import { DurationHistogram } from './duration-histogram.js';
 
 it('is written as the histogram of prom-client is', async () => {
   const [ours, theirs] = [new Registry(), new Registry()];
-  const durations = new Durations('time', 'A time.', 'kind');
+  const durations = new DurationHistogram('time', 'A time.', 'kind');
   durations.addTo(ours);
   const histogram = new Histogram({
     name: 'time',

@@ -12,7 +12,7 @@ interface Series {
  * A Prometheus histogram of durations, with at most one label. It replaces prom-client's histogram,
  * which validates and hashes the labels on every observation and is too slow for the write path.
  */
-export class Durations {
+export class DurationHistogram {
   readonly name: string;
   readonly help: string;
   /**

@@ -3,11 +3,11 @@ import { deferred } from '../base/deferred.js';
 import { silentLogger, type Logger } from '../base/logging/logger.js';
 import { forwardingLogger } from '../embedded/child-logs.js';
 import { VIEW_EVERY_MS, type Call, type FromChild, type ToChild } from '../embedded/child-messages.js';
-import { toPlainError } from '../embedded/serialized-error.js';
+import { serializeError } from '../embedded/serialized-error.js';
 import { LocalServer } from '../lifecycle/local-server.js';
 import type { ServerOptions } from '../options/resolve-options.js';
-import { finishLoading } from './preload-modules.js';
-import { returnMemoryAfterDeletes } from './gc-after-deletes.js';
+import { preloadModules } from './preload-modules.js';
+import { gcAfterDeletes } from './gc-after-deletes.js';
 import { loadTelemetry, type LoadedTelemetry } from './telemetry-module.js';
 import { tuneV8 } from './tune-v8.js';
 
@@ -37,7 +37,7 @@ class ServerHost {
       const { id, call } = message;
       this.#call(call).then(
         (result) => this.#report({ kind: 'reply', id, result }),
-        (error: unknown) => this.#report({ kind: 'reply', id, error: toPlainError(error) }),
+        (error: unknown) => this.#report({ kind: 'reply', id, error: serializeError(error) }),
       );
     } else {
       this.#drained.resolve();
@@ -50,16 +50,16 @@ class ServerHost {
       { event: 'defect', error },
       'uncaught exception: the process exits. Report this line with its stack trace',
     );
-    send({ kind: 'failed', error: toPlainError(error) }, () => process.exit(1));
+    send({ kind: 'failed', error: serializeError(error) }, () => process.exit(1));
     this.#server?.stop(false).catch(() => undefined);
   }
 
   async #start(options: ServerOptions): Promise<void> {
     this.#telemetry = await loadTelemetry(options.telemetryModule, this.#logger);
-    await finishLoading(options);
+    await preloadModules(options);
     const server = await LocalServer.start(options, this.#logger, { telemetry: this.#telemetry });
     tuneV8();
-    returnMemoryAfterDeletes(server, this.#logger);
+    gcAfterDeletes(server, this.#logger);
     this.#server = server;
     this.#report({ kind: 'started', options: server.options });
     setInterval(() => this.#unsentViews === 0 && this.#sendView(), VIEW_EVERY_MS);
@@ -88,7 +88,7 @@ class ServerHost {
   }
 
   #onFailure(error: unknown): void {
-    this.#report({ kind: 'failed', error: toPlainError(error) });
+    this.#report({ kind: 'failed', error: serializeError(error) });
   }
 
   #report(message: FromChild): void {

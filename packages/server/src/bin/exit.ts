@@ -1,6 +1,6 @@
 import { CommanderError } from 'commander';
 import { escapeControls } from '../base/escape-controls.js';
-import { pasteable } from '../base/command-line/command-hints.js';
+import { rewriteCommandHint } from '../base/command-line/command-hints.js';
 import { toServerError } from '../base/errors/to-server-error.js';
 
 /**
@@ -12,7 +12,7 @@ export function exitWith(error: unknown): never {
   // exit code 0.
   if (error instanceof CommanderError) process.exit(error.exitCode === 0 ? 0 : 2);
   const reason = toServerError(error);
-  const lines = pasteable(reason.message)
+  const lines = rewriteCommandHint(reason.message)
     .split('\n')
     .map((line) => `zkl-server: ${reason.code}: ${line}`);
   if (reason.code === 'INTERNAL' && error instanceof Error)

@@ -2,7 +2,7 @@
 import vm from 'node:vm';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { silentLogger } from '../base/logging/logger.js';
-import { returnMemoryAfterDeletes } from './gc-after-deletes.js';
+import { gcAfterDeletes } from './gc-after-deletes.js';
 
 test('a collection is requested each time the data shrinks by 32 MiB, without a warning', () => {
   vi.useFakeTimers();
@@ -10,7 +10,7 @@ test('a collection is requested each time the data shrinks by 32 MiB, without a 
   using measure = vi.spyOn(vm, 'measureMemory');
   using warn = vi.spyOn(process, 'emitWarning');
   const server = { dataBytes: 0 };
-  returnMemoryAfterDeletes(server, silentLogger);
+  gcAfterDeletes(server, silentLogger);
   const requests = [100, 80, 60, 60, 200, 190, 10].map((mebibytes) => {
     server.dataBytes = mebibytes * 2 ** 20;
     vi.advanceTimersToNextTimer();
@@ -28,7 +28,7 @@ test('a failed request is logged with its cause', async () => {
   using _measure = vi.spyOn(vm, 'measureMemory').mockRejectedValue(error);
   const warn = vi.fn();
   const server = { dataBytes: 2 ** 30 };
-  returnMemoryAfterDeletes(server, { ...silentLogger, warn });
+  gcAfterDeletes(server, { ...silentLogger, warn });
   await vi.advanceTimersToNextTimerAsync();
   server.dataBytes = 0;
   await vi.advanceTimersToNextTimerAsync();

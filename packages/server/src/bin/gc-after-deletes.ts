@@ -10,7 +10,7 @@ const CHECK_INTERVAL_MS = 1_000;
  * buffers which held the data, and a quiet server may never run one. It affects the whole process,
  * so a server inside an application never calls this.
  */
-export function returnMemoryAfterDeletes(server: { readonly dataBytes: number }, logger: Logger): void {
+export function gcAfterDeletes(server: { readonly dataBytes: number }, logger: Logger): void {
   let peakBytes = 0;
   setInterval(() => {
     const { dataBytes } = server;

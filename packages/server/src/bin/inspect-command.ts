@@ -18,15 +18,18 @@ export function addInspectCommand(program: Command): void {
     .argument('<directory>', 'the data directory of a stopped server, or a directory written by "zkl backup follow"')
     .option('--json', 'print JSON')
     .option('--records', 'first print every write in the log; with --json, one JSON object per line')
-    .action(async (folder: string, flags: { json?: boolean; records?: boolean }) => {
-      if (await isFollowFolder(folder)) return inspectFollowFolder(folder, flags);
-      const inspection = await inspectFolder(folder, flags.records === true ? recordPrinter(flags.json === true) : {});
+    .action(async (directory: string, flags: { json?: boolean; records?: boolean }) => {
+      if (await isFollowFolder(directory)) return inspectFollowFolder(directory, flags);
+      const inspection = await inspectFolder(
+        directory,
+        flags.records === true ? recordPrinter(flags.json === true) : {},
+      );
       console.log(
         flags.json === true ? JSON.stringify(toJson(inspection), undefined, indentOf(flags)) : describe(inspection),
       );
       if (isDamaged(inspection)) process.exitCode = EXIT_CODES.DAMAGE;
       else if (inspection.identity === undefined && inspection.segments.length + inspection.snapshots.length === 0)
-        throw new ServerError('CONFIGURATION', `${folder} has no data of a server: check the path`);
+        throw new ServerError('CONFIGURATION', `${directory} has no data of a server: check the path`);
     });
 }
 

@@ -12,7 +12,7 @@ import { describeMemberList, recordPrinter } from './inspect-records.js';
  * Implements `zkl-server inspect` for a directory written by `zkl backup follow`: prints the writes
  * (with `--records`), then the files and the member lists in them.
  */
-export async function inspectFollowFolder(folder: string, { json = false, records = false }): Promise<void> {
+export async function inspectFollowFolder(directory: string, { json = false, records = false }): Promise<void> {
   const printer = recordPrinter(json);
   const lists = new Map<string, MemberList>();
   const onBlock = (block: Block): boolean => {
@@ -23,7 +23,7 @@ export async function inspectFollowFolder(folder: string, { json = false, record
     return true;
   };
   try {
-    const { backups, logs } = await listFollowFiles(folder);
+    const { backups, logs } = await listFollowFiles(directory);
     const files = backups.map(({ path, zxid }) => ({ kind: 'backup', path, lastZxid: formatZxid(zxid) }));
     for (const { path } of backups) {
       const { memberList } = await readBackupHead(path);
@@ -37,7 +37,7 @@ export async function inspectFollowFolder(folder: string, { json = false, record
     const memberLists = [...lists.keys()]
       .sort((a, b) => Number(BigInt(a) - BigInt(b)))
       .map((zxid) => ({ zxid, list: lists.get(zxid)! }));
-    if (json) return console.log(JSON.stringify({ folder, files, memberLists }));
+    if (json) return console.log(JSON.stringify({ folder: directory, files, memberLists }));
     for (const { kind, path, lastZxid } of files) console.log(`${kind} up to ${lastZxid}: ${path}`);
     for (const { zxid, list } of memberLists) console.log(`members from ${zxid}: ${describeMemberList(list)}`);
   } catch (error) {

@@ -1,5 +1,5 @@
 import { Option, type Command } from 'commander';
-import { pasteable } from '../base/command-line/command-hints.js';
+import { rewriteCommandHint } from '../base/command-line/command-hints.js';
 import { describeOptions, variableOf, type OptionDescription } from '../options/describe-options.js';
 import { loadOptions, type LoadedOptions } from '../options/load-options.js';
 import { optionWarnings } from '../options/option-warnings.js';
@@ -31,8 +31,8 @@ export function commonOptionsHelp(): string {
   return [
     '\nCommon options of a server:',
     ...COMMON_FLAGS.map(([flag, summary]) => `  ${flag.padEnd(25)}  ${summary}`),
-    pasteable('\nFor example: zkl-server --data-dir ./zkl-data'),
-    pasteable('`zkl-server run --help` lists all options, including TLS, the policy and limits.'),
+    rewriteCommandHint('\nFor example: zkl-server --data-dir ./zkl-data'),
+    rewriteCommandHint('`zkl-server run --help` lists all options, including TLS, the policy and limits.'),
   ].join('\n');
 }
 

@@ -1,6 +1,6 @@
 import { basename } from 'node:path';
 import { Option, type Command } from 'commander';
-import { pasteable } from '../base/command-line/command-hints.js';
+import { rewriteCommandHint } from '../base/command-line/command-hints.js';
 import { idsOf } from '../options/members.js';
 import type { ServerOptions } from '../options/resolve-options.js';
 import { importZooKeeper, restore } from '../restore-server.js';
@@ -135,7 +135,7 @@ function nextStepsOf({ oldDataFolder }: RestoreReport, options: ServerOptions): 
     ids.length > 0 && `On ${others}: move the data directory away, if there is one. Do not restore there.`,
     `Start server ${options.serverId} with the same options as this command.`,
     ids.length > 0 && `Start ${others} with --initial-cluster-state existing (ZKL_INITIAL_CLUSTER_STATE=existing).`,
-    pasteable('Check with "zkl status" that every server is serving. Then save a backup.'),
+    rewriteCommandHint('Check with "zkl status" that every server is serving. Then save a backup.'),
     oldDataFolder !== undefined && `Remove the old data when you no longer need it: ${oldDataFolder}`,
   ].filter((step) => step !== false);
 }

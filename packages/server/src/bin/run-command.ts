@@ -6,9 +6,9 @@ import { LocalServer } from '../lifecycle/local-server.js';
 import type { LoadedOptions } from '../options/load-options.js';
 import { ZklServer } from '../zkl-server.js';
 import { exitWith } from './exit.js';
-import { finishLoading } from './preload-modules.js';
+import { preloadModules } from './preload-modules.js';
 import { addOptionFlags, loadProcessOptions } from './option-flags.js';
-import { returnMemoryAfterDeletes } from './gc-after-deletes.js';
+import { gcAfterDeletes } from './gc-after-deletes.js';
 import { loadTelemetry } from './telemetry-module.js';
 import { tuneV8 } from './tune-v8.js';
 
@@ -36,7 +36,7 @@ async function run({ options, unknownVariables }: LoadedOptions): Promise<void> 
     process.exit(code);
   };
   const telemetry = await loadTelemetry(options.telemetryModule, log.logger);
-  await finishLoading(options);
+  await preloadModules(options);
   let server: ZklServer | undefined;
   let stop: (() => Promise<void>) | undefined;
   let stopping: Promise<void> | undefined;
@@ -69,7 +69,7 @@ async function run({ options, unknownVariables }: LoadedOptions): Promise<void> 
       onAddressWait: (how) => (stop = how),
     });
     server = ZklServer.of(local);
-    returnMemoryAfterDeletes(local, log.logger);
+    gcAfterDeletes(local, log.logger);
   } catch (error) {
     if (stopping !== undefined) return;
     log.flush();

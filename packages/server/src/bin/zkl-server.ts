@@ -6,7 +6,7 @@
  */
 import { nudgeThreadPool } from '@zkl/log-store/internal';
 import { Command } from 'commander';
-import { pasteable } from '../base/command-line/command-hints.js';
+import { rewriteCommandHint } from '../base/command-line/command-hints.js';
 import { requireNode } from '../base/process/require-nodejs.js';
 import { VERSION } from '../base/version.js';
 import { tuneV8 } from './tune-v8.js';
@@ -22,7 +22,7 @@ import { exitWith } from './exit.js';
 const program = new Command('zkl-server')
   .description('The server of zkl, a distributed coordination service.')
   .version(VERSION)
-  .showHelpAfterError(pasteable('(zkl-server run --help lists the options)'))
+  .showHelpAfterError(rewriteCommandHint('(zkl-server run --help lists the options)'))
   .addHelpText('after', commonOptionsHelp)
   .hook('preAction', (_program, command) => {
     // `run` sets the flags itself, once its server has started.

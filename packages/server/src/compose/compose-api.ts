@@ -6,9 +6,9 @@ import { SessionService, WatchService, type ResponseHeader } from '@zkl/protocol
 import type { AdminSource } from '../api/admin/admin-port.js';
 import { whyNotReady } from '../api/admin/readiness.js';
 import type { DirectOptions } from '../api/direct/direct-connection.js';
-import { PlainGrpc } from '../api/grpc/grpc-fast-path.js';
+import { GrpcFastPath } from '../api/grpc/grpc-fast-path.js';
 import { PartialRequests } from '../api/rpc/partial-requests.js';
-import { StrangerCalls } from '../api/rpc/ungranted-calls.js';
+import { UngrantedCalls } from '../api/rpc/ungranted-calls.js';
 import { consoleRoute } from '../api/http/console-route.js';
 import { createHttpHandler } from '../api/http/http-handler.js';
 import { metricsRoute } from '../api/http/metrics-route.js';
@@ -70,8 +70,8 @@ export function composeApi(
     bytesMax: options.limits.requestBytesInFlightMax,
     timeoutMs: REQUEST_ARRIVES_MS,
   });
-  const strangerCalls = new StrangerCalls();
-  const grpc = new PlainGrpc({ readMaxBytes, partialRequests, strangerCalls, spans, logger, accessControl });
+  const ungrantedCalls = new UngrantedCalls();
+  const grpc = new GrpcFastPath({ readMaxBytes, partialRequests, ungrantedCalls, spans, logger, accessControl });
   const handlers = streamHandlers(services);
   grpc.addStream(`/${SessionService.typeName}/Attach`, handlers.attach);
   grpc.addStream(`/${SessionService.typeName}/Exchange`, handlers.exchange);
@@ -79,7 +79,7 @@ export function composeApi(
   const renderMetrics = options.metrics ? metrics?.render.bind(metrics) : undefined;
   const serve = createHttpHandler({
     partialRequests,
-    strangerCalls,
+    ungrantedCalls,
     spans,
     accessControl,
     valueBytesMax: valueBytesPossible(options.limits),

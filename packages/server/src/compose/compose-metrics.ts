@@ -2,7 +2,7 @@ import { VERSION } from '../base/version.js';
 import { countJobs } from '../metrics/count-jobs.js';
 import { diskSpaceOf } from '../metrics/disk-metrics.js';
 import { ServerMetrics, type MetricsSource } from '../metrics/metrics.js';
-import { isTroubled } from '../replica/digests/digest-checker.js';
+import { mayHaveDiverged } from '../replica/digests/digest-checker.js';
 import { directoryFaultOf } from '../replica/missing-data-files.js';
 import type { Replica } from '../replica/replica.js';
 import type { RunContext } from './server-context.js';
@@ -52,7 +52,7 @@ export function composeMetrics(
     },
     status: () => {
       const status = layers.status();
-      const stateDiverged = isTroubled({ verdict: status.stateVerdict });
+      const stateDiverged = mayHaveDiverged({ verdict: status.stateVerdict });
       return { ...status, writesRefused: status.writesRefused !== undefined, stateDiverged };
     },
   };

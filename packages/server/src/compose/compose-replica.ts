@@ -21,7 +21,7 @@ import { awaitsFirstLevel, awaitsImplicitContainers } from '../replica/feature-l
 import { LevelGate } from '../replica/feature-levels/level-gate.js';
 import { composeMembers, recallMembers, type MemberComponents } from '../replica/members/compose-members.js';
 import { Membership } from '../replica/membership.js';
-import { endOfOwnData } from '../replica/replay-target.js';
+import { replayTargetOf } from '../replica/replay-target.js';
 import { Protections } from '../replica/members/required-protections.js';
 import type { ReplicaCore } from '../replica/replica-core.js';
 import type { Replica } from '../replica/replica.js';
@@ -73,7 +73,7 @@ export function composeReplica(context: RunContext): Replica {
       witness.recall(found);
       const damage = await identity.beforeVoting(found);
       foreign.recall();
-      const end = endOfOwnData(found);
+      const end = replayTargetOf(found);
       if (end !== undefined) node.whenApplied(end, () => view.onReplayed());
       return damage;
     },

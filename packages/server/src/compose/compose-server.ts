@@ -10,8 +10,8 @@ import { composeMetrics } from './compose-metrics.js';
 import { composeReplica } from './compose-replica.js';
 import { Coordination } from '../coordination/coordination.js';
 import { LoopStalls } from '../metrics/loop-stalls.js';
-import { Measures } from '../metrics/event-metrics.js';
-import { logPendingWrites } from '../metrics/log-slow-writes.js';
+import { EventMetrics } from '../metrics/event-metrics.js';
+import { logSlowWrites } from '../metrics/log-slow-writes.js';
 import { WatchLag } from '../metrics/watch-lag.js';
 import { directoryFaultOf } from '../replica/missing-data-files.js';
 import type { RunContext, ServerContext } from './server-context.js';
@@ -30,7 +30,7 @@ export interface ServerParts extends DataLayers, Pick<RunContext, 'logStore' | '
 export async function composeServer(server: ServerContext): Promise<ServerParts> {
   const { options, logger, dependencies, owners } = server;
   const spans = dependencies.telemetry && (await serverSpans(options, dependencies.telemetry));
-  const measures = options.metrics || dependencies.telemetry?.meter !== undefined ? new Measures() : undefined;
+  const measures = options.metrics || dependencies.telemetry?.meter !== undefined ? new EventMetrics() : undefined;
   const zookeeper = options.zookeeper.enabled
     ? (dependencies.zookeeper ?? (await import('@zkl/zookeeper')))
     : undefined;
@@ -57,7 +57,7 @@ export async function composeServer(server: ServerContext): Promise<ServerParts>
     dependencies.onAdmin?.(api.admin);
     dependencies.onDeadlines?.((session) => coordination.expiresInMs(session));
     const hasRealDisk = dependencies.openStore === undefined;
-    const stopLogging = hasRealDisk ? logPendingWrites(logStore, logger, options.dataFolder) : undefined;
+    const stopLogging = hasRealDisk ? logSlowWrites(logStore, logger, options.dataFolder) : undefined;
     const close = async (): Promise<void> => {
       coordination.stop();
       backups.giveUp('the server is stopping');

@@ -3,7 +3,7 @@ import type { Logger } from '../base/logging/logger.js';
 import type { ReloadState } from '../base/files/watched-files.js';
 import type { Owners } from '../coordination/client-limits/owners.js';
 import type { LoopStalls } from '../metrics/loop-stalls.js';
-import type { Measures } from '../metrics/event-metrics.js';
+import type { EventMetrics } from '../metrics/event-metrics.js';
 import type { MemberAddress } from '../options/members.js';
 import type { ServerOptions } from '../options/resolve-options.js';
 import type { PeerSecurity } from '../peer/connection/peer-security.js';
@@ -43,6 +43,6 @@ export interface ServerContext {
 export interface RunContext extends ServerContext {
   readonly logStore: LogStore;
   /** Undefined when metrics are off. */
-  readonly measures: Measures | undefined;
+  readonly measures: EventMetrics | undefined;
   readonly loopStalls: LoopStalls;
 }

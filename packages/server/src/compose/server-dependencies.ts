@@ -14,7 +14,7 @@ import type { PeerAddress } from '../peer/connection/dial.js';
 import type { HandshakeHooks } from '../peer/connection/handshake.js';
 import { memberLookup } from '../peer/connection/member-lookup.js';
 import type { TcpPeerTransportOptions } from '../peer/transport-options.js';
-import type { OnePortOptions } from '../api/port/shared-port.js';
+import type { SharedPortOptions } from '../api/port/shared-port.js';
 import type { ServerBounds } from '../coordination/server-bounds.js';
 
 type WitnessUse = DigestCheckerDependencies['witness'];
@@ -31,7 +31,7 @@ export interface ServerDependencies {
   /** The server id that the store of `openStore` belongs to. Default: none. */
   readonly storedServerId?: (() => Promise<ServerId | undefined>) | undefined;
   /** Replaces the listening socket. Default: TCP. */
-  readonly listen?: OnePortOptions['listen'];
+  readonly listen?: SharedPortOptions['listen'];
   /**
    * If `host` is not an address of this machine yet, retry until it is, and likewise try to join
    * without a time limit. A service that starts at boot needs this. Default: fail.

@@ -2,7 +2,7 @@ import { create } from '@bufbuild/protobuf';
 import { DiagnosticsSchema, type Diagnostics, type Refusal } from '@zkl/protocol';
 import { LatestResult } from '../base/latest-result.js';
 import { diskSpaceOf } from '../metrics/disk-metrics.js';
-import { isTroubled } from '../replica/digests/digest-checker.js';
+import { mayHaveDiverged } from '../replica/digests/digest-checker.js';
 import { directoryFaultOf } from '../replica/missing-data-files.js';
 import type { RunContext } from './server-context.js';
 import type { DataLayers } from './server-layers.js';
@@ -42,7 +42,7 @@ export function diagnosticsReader(context: RunContext, layers: DataLayers): () =
       pendingWriteMs: logStore.pendingWriteMs ?? 0,
       unsafeClusterState: options.initialClusterState === 'always' && !isForDevelopment ? 'always' : '',
       isForDevelopment,
-      stateDiverged: isTroubled(context.stateMemory),
+      stateDiverged: mayHaveDiverged(context.stateMemory),
       authorityExpiresAtMs: context.tls().authorityExpiresAtMs ?? 0,
       refusals,
       lags: layers.coordination.inspection.activity.lastingLags,

@@ -1,5 +1,5 @@
 import type { LogFields, Logger } from '../base/logging/logger.js';
-import { fromPlainError, sendable, toPlainError, type PlainError } from './serialized-error.js';
+import { deserializeError, sendable, serializeError, type SerializedError } from './serialized-error.js';
 
 /** Bounds the child's memory while the application is blocked and reads nothing. */
 export const UNSENT_LINES_MAX = 10_000;
@@ -11,7 +11,7 @@ export interface LogLine {
   readonly severity: Exclude<keyof Logger, 'child'>;
   readonly fields: LogFields;
   /** The fields that are errors. */
-  readonly errors: Readonly<Record<string, PlainError>>;
+  readonly errors: Readonly<Record<string, SerializedError>>;
   readonly message: string | undefined;
 }
 
@@ -49,15 +49,15 @@ export function forwardingLogger(send: (line: LogLine, onSent: () => void) => vo
 /** Writes a line of the child as a server in this process would have. */
 export function writeLine(root: Logger, { scopes, severity, fields, errors, message }: LogLine): void {
   const logger = scopes.reduce((parent, scope) => parent.child(...scope), root);
-  const restored = Object.fromEntries(Object.entries(errors).map(([key, error]) => [key, fromPlainError(error)]));
+  const restored = Object.fromEntries(Object.entries(errors).map(([key, error]) => [key, deserializeError(error)]));
   logger[severity]({ ...fields, ...restored }, message);
 }
 
 function splitErrors({ event, ...given }: LogFields): Pick<LogLine, 'fields' | 'errors'> {
   const fields: Record<string, unknown> = {};
-  const errors: Record<string, PlainError> = {};
+  const errors: Record<string, SerializedError> = {};
   for (const [key, value] of Object.entries(given)) {
-    if (value instanceof Error) errors[key] = toPlainError(value);
+    if (value instanceof Error) errors[key] = serializeError(value);
     else fields[key] = sendable(value);
   }
   return { fields: { event, ...fields }, errors };

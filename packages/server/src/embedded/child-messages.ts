@@ -2,7 +2,7 @@ import type { ServerStatus } from '../api/services/cluster-service.js';
 import type { ServerOptions } from '../options/resolve-options.js';
 import type { ResyncOptions } from '../replica/resync.js';
 import type { LogLine } from './child-logs.js';
-import type { PlainError } from './serialized-error.js';
+import type { SerializedError } from './serialized-error.js';
 import type { ServerBackend } from './server-backend.js';
 
 /** How often the child sends its `View`. */
@@ -31,6 +31,6 @@ export type FromChild =
   | { readonly kind: 'started'; readonly options: ServerOptions }
   | { readonly kind: 'view'; readonly view: View }
   | { readonly kind: 'ready' }
-  | { readonly kind: 'failed'; readonly error: PlainError }
-  | { readonly kind: 'reply'; readonly id: number; readonly result?: unknown; readonly error?: PlainError }
+  | { readonly kind: 'failed'; readonly error: SerializedError }
+  | { readonly kind: 'reply'; readonly id: number; readonly result?: unknown; readonly error?: SerializedError }
   | { readonly kind: 'log'; readonly line: LogLine };

@@ -11,7 +11,7 @@ import { LeaveError } from '../replica/leave-cluster.js';
 import type { ResyncOptions } from '../replica/resync.js';
 import { writeLine } from './child-logs.js';
 import { VIEW_EVERY_MS, type Call, type FromChild, type ToChild, type View } from './child-messages.js';
-import { fromPlainError } from './serialized-error.js';
+import { deserializeError } from './serialized-error.js';
 import type { ServerBackend } from './server-backend.js';
 import { cannotSpawn, spawnChild } from './spawn-child.js';
 
@@ -156,13 +156,13 @@ export class ChildServer implements ServerBackend {
       case 'ready':
         return this.#ready.resolve();
       case 'failed':
-        return this.#fail(toServerError(fromPlainError(message.error)));
+        return this.#fail(toServerError(deserializeError(message.error)));
       case 'log':
         return writeLine(this.#logger, message.line);
       case 'reply': {
         const reply = this.#calls.get(message.id);
         this.#calls.delete(message.id);
-        return message.error ? reply?.reject(fromPlainError(message.error)) : reply?.resolve(message.result);
+        return message.error ? reply?.reject(deserializeError(message.error)) : reply?.resolve(message.result);
       }
     }
   }

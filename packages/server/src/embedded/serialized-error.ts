@@ -14,28 +14,28 @@ type ErrorClass =
   | { readonly kind: 'other' };
 
 /** An error on its way between processes. Node.js would drop its class and its `code`. */
-export interface PlainError {
+export interface SerializedError {
   readonly class: ErrorClass;
   readonly properties: Readonly<Record<string, unknown>>;
-  readonly cause: PlainError | undefined;
+  readonly cause: SerializedError | undefined;
 }
 
-export function toPlainError(thrown: unknown, depth = 0): PlainError {
+export function serializeError(thrown: unknown, depth = 0): SerializedError {
   const error = thrown instanceof Error ? thrown : new Error(inspect(thrown));
   const { name, message, stack, cause, ...own } = error;
   const properties = Object.fromEntries(Object.entries(own).map(([key, value]) => [key, sendable(value)]));
   return {
     class: classOf(error),
     properties: { ...properties, name, message, stack },
-    cause: cause === undefined || depth === CAUSES_MAX ? undefined : toPlainError(cause, depth + 1),
+    cause: cause === undefined || depth === CAUSES_MAX ? undefined : serializeError(cause, depth + 1),
   };
 }
 
-export function fromPlainError(plain: PlainError): Error {
+export function deserializeError(plain: SerializedError): Error {
   const error = Object.assign(construct(plain.class), plain.properties);
   if (plain.cause === undefined) return error;
   return Object.defineProperty(error, 'cause', {
-    value: fromPlainError(plain.cause),
+    value: deserializeError(plain.cause),
     writable: true,
     configurable: true,
   });

@@ -21,7 +21,7 @@ import { parseAddress, type MemberAddress, type Members } from '../options/membe
 import { withServerId, type ServerOptions } from '../options/resolve-options.js';
 import { obtainServerId } from './obtain-server-id.js';
 import { peerSecurityOf } from '../peer/connection/peer-security.js';
-import { listenOnePort, type OnePort } from '../api/port/shared-port.js';
+import { listenSharedPort, type SharedPort } from '../api/port/shared-port.js';
 import { waitForAddress } from '../api/port/wait-for-address.js';
 import { ReadyWait } from './wait-until-ready.js';
 import type { ServerContext } from '../compose/server-context.js';
@@ -40,7 +40,7 @@ export class LocalServer implements ServerBackend {
   readonly #context: ServerContext;
   /** The current run. `start` assigns it before it hands the server to any caller. */
   #run!: ServerRun;
-  #port: OnePort | undefined;
+  #port: SharedPort | undefined;
   readonly #files: WatchedFiles;
   readonly #tls: ServerTls | undefined;
   #admin: AdminPort | undefined;
@@ -230,7 +230,7 @@ export class LocalServer implements ServerBackend {
   }
 
   /** Opens the port. It outlives a resync, so each handler looks up the current run when called. */
-  #listen(): Promise<OnePort> {
+  #listen(): Promise<SharedPort> {
     const { host, port, limits } = this.#context.options;
     const { connectionsMax, connectionsPerAddressMax, http2StreamsMax } = limits;
     const parts = (): ServerRun['parts'] => this.#run.parts;
@@ -245,7 +245,7 @@ export class LocalServer implements ServerBackend {
         return parts().api.direct.partialRequests;
       },
     };
-    return listenOnePort({
+    return listenSharedPort({
       host,
       port,
       limits: { connectionsMax, connectionsPerAddressMax, http2StreamsMax },

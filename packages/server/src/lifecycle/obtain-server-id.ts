@@ -1,7 +1,7 @@
 import type { ServerId } from '@zkl/consensus';
 import { LEVEL_MAX } from '@zkl/wire';
 import { AdminPort } from '../api/admin/admin-port.js';
-import { listenOnePort, type OnePort } from '../api/port/shared-port.js';
+import { listenSharedPort, type SharedPort } from '../api/port/shared-port.js';
 import { waitForAddress } from '../api/port/wait-for-address.js';
 import { silentLogger, type Logger } from '../base/logging/logger.js';
 import { ServerError } from '../base/errors/server-error.js';
@@ -76,8 +76,8 @@ async function join(joining: Joining, files: WatchedFiles): Promise<ServerId> {
     hooks: hooksOf(joining, new AccessControl(options, silentLogger, files)),
     logger,
   });
-  const listen = (): Promise<OnePort> =>
-    listenOnePort({
+  const listen = (): Promise<SharedPort> =>
+    listenSharedPort({
       host,
       port,
       limits: { connectionsMax: limits.connectionsMax, connectionsPerAddressMax: limits.connectionsPerAddressMax },

@@ -73,14 +73,14 @@ async function countInSlices(
   }
   if (paths.size > 0) {
     // Loaded on demand, so that a server without jobs does not pay for the client's code.
-    const { readJob, statusOf } = await resumeAfter(import('@zkl/client-sdk/internal/jobs'));
+    const { readJob, jobStatusOf } = await resumeAfter(import('@zkl/client-sdk/internal/jobs'));
     const calls = readsOf(state);
     for (const path of paths) {
       if (isSpent() && !(await resumeAfter(nextIteration()).then(isWanted))) return undefined;
       const znodes = await readJob(calls, path, {});
       if (znodes === undefined) continue;
       jobs += 1;
-      const { problems } = statusOf(path, path, znodes, Date.now());
+      const { problems } = jobStatusOf(path, path, znodes, Date.now());
       for (const { kind } of problems) withProblems[kind] += 1;
       if (problems.length > 0) onProblems?.(path, problems);
     }

@@ -19,9 +19,9 @@ export interface DiskSpace {
 const WAIT_MS = 1_000;
 const AGE_MS_MAX = 60_000;
 
-/** Measures the file system that contains `folder`. */
-export async function diskSpaceOf(folder: string): Promise<DiskSpace> {
-  return toDiskSpace(await statfs(folder));
+/** Measures the file system that contains `directory`. */
+export async function diskSpaceOf(directory: string): Promise<DiskSpace> {
+  return toDiskSpace(await statfs(directory));
 }
 
 /**

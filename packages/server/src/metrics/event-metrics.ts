@@ -1,18 +1,22 @@
 import { Counter, type Registry } from 'prom-client';
 import type { ConnectionRefusal } from '../api/port/shared-port.js';
 import type { Propose } from '../coordination/session/session-endings.js';
-import { Durations } from '../base/duration-histogram.js';
+import { DurationHistogram } from '../base/duration-histogram.js';
 import { OperationCounts } from '../coordination/stream/operation-counts.js';
 
 /**
  * The counters and histograms that are updated as events happen. All other metrics are computed at
  * scrape time.
  */
-export class Measures {
+export class EventMetrics {
   readonly operations = new OperationCounts();
-  readonly requests = new Durations('zkl_request_duration_seconds', 'Duration of unary calls, by method.', 'method');
-  readonly syncs = new Durations('zkl_log_sync_seconds', 'Time to write a batch to the log and fsync it.');
-  readonly commits = new Durations(
+  readonly requests = new DurationHistogram(
+    'zkl_request_duration_seconds',
+    'Duration of unary calls, by method.',
+    'method',
+  );
+  readonly syncs = new DurationHistogram('zkl_log_sync_seconds', 'Time to write a batch to the log and fsync it.');
+  readonly commits = new DurationHistogram(
     'zkl_commit_seconds',
     'Commit latency on the leader, from proposing a write until it is on a quorum and applied. Sampled: one write is timed at a time.',
   );
@@ -27,7 +31,7 @@ export class Measures {
     closing: 0,
   };
 
-  get histograms(): readonly Durations[] {
+  get histograms(): readonly DurationHistogram[] {
     return [this.requests, this.operations.durations, this.commits, this.syncs];
   }
 

@@ -3,7 +3,7 @@ import type { SoftQuotaExcess } from '@zkl/state-machine';
 import type { ConnectionRefusal } from '../api/port/shared-port.js';
 import { shownPath } from '../base/errors/failure.js';
 import type { Logger } from '../base/logging/logger.js';
-import { diskTroubleOf, type DiskStatus } from '../replica/disk-failure.js';
+import { diskFailureOf, type DiskStatus } from '../replica/disk-failure.js';
 
 /**
  * A nearly full disk alternates between full and not full. To avoid flooding the log, it is
@@ -92,7 +92,7 @@ export class Conditions {
       );
     }
     if (status.withdrawn !== undefined && before?.withdrawn === undefined) {
-      logger.error({ event: 'withdrawn', reason: status.withdrawn, dataFolder }, diskTroubleOf(status));
+      logger.error({ event: 'withdrawn', reason: status.withdrawn, dataFolder }, diskFailureOf(status));
     }
     if (status.leadsWithoutDisk === true && before?.leadsWithoutDisk !== true) {
       logger.error(
@@ -181,7 +181,7 @@ export class Conditions {
       missing.length === 0 && refused.length > 0
         ? 'every other server responds'
         : missing.length === 0
-          ? `every other server can be reached (${diskTroubleOf(this.#status ?? {}) ?? this.#status?.lookingBecause ?? ''})`
+          ? `every other server can be reached (${diskFailureOf(this.#status ?? {}) ?? this.#status?.lookingBecause ?? ''})`
           : `cannot reach ${missing.length === 1 ? 'server' : 'servers'} ${missing.join(', ')}`;
     const votes = this.#hasServed ? undefined : withoutVotes();
     logger.warn(

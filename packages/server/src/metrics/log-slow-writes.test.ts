@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { silentLogger, type LogFields } from '../base/logging/logger.js';
-import { logPendingWrites } from './log-slow-writes.js';
+import { logSlowWrites } from './log-slow-writes.js';
 
 beforeEach(() => vi.useFakeTimers());
 afterEach(() => vi.useRealTimers());
@@ -14,7 +14,7 @@ function watch() {
       return startedMs === undefined ? 0 : Date.now() - startedMs;
     },
   };
-  onTestFinished(logPendingWrites(store, { ...silentLogger, error: note, info: note }, '/data'));
+  onTestFinished(logSlowWrites(store, { ...silentLogger, error: note, info: note }, '/data'));
   return { events, startWrite: () => (startedMs = Date.now()), endWrite: () => (startedMs = undefined) };
 }
 

@@ -13,11 +13,7 @@ const LOG_REPEAT_MS = 60_000;
  *
  * @returns A function that stops the checks.
  */
-export function logPendingWrites(
-  store: Pick<LogStore, 'pendingWriteMs'>,
-  logger: Logger,
-  dataFolder: string,
-): () => void {
+export function logSlowWrites(store: Pick<LogStore, 'pendingWriteMs'>, logger: Logger, dataFolder: string): () => void {
   let previousMs = 0;
   let quietMs = 0;
   let isLogged = false;

@@ -1,6 +1,6 @@
 import { DURATION_BUCKETS_S, quietly, type TelemetryAttributes, type TelemetryMeter } from '@zkl/wire';
 import { Counter, Gauge, type Registry } from 'prom-client';
-import type { Durations } from '../base/duration-histogram.js';
+import type { DurationHistogram } from '../base/duration-histogram.js';
 
 /**
  * Exports all Prometheus metrics through an OpenTelemetry meter. Names and labels are unchanged, so
@@ -9,7 +9,7 @@ import type { Durations } from '../base/duration-histogram.js';
 export function bridgeToMeter(
   meter: TelemetryMeter,
   registry: Registry,
-  histograms: readonly Durations[],
+  histograms: readonly DurationHistogram[],
   common: TelemetryAttributes,
 ): () => void {
   for (const durations of histograms) {

@@ -3,7 +3,7 @@ import type * as PerfHooks from 'node:perf_hooks';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { idleMetrics } from '../reference/idle-metrics.js';
-import { Measures } from './event-metrics.js';
+import { EventMetrics } from './event-metrics.js';
 import { ServerMetrics } from './metrics.js';
 
 vi.mock('node:perf_hooks', async (original) => {
@@ -13,7 +13,7 @@ vi.mock('node:perf_hooks', async (original) => {
 });
 
 it('reports the longest event loop delay since the last scrape, without the sampling interval', async () => {
-  const metrics = new ServerMetrics(idleMetrics, new Measures());
+  const metrics = new ServerMetrics(idleMetrics, new EventMetrics());
   onTestFinished(() => metrics.stop());
   const { calls, results } = vi.mocked(monitorEventLoopDelay).mock;
   const histogram = results[0]!.value as PerfHooks.RecordableHistogram & { enable: () => void };

@@ -1,6 +1,6 @@
 import { hostname } from 'node:os';
 import type { ServerId } from '@zkl/consensus';
-import { mayHoldSecret, pathMistake } from '@zkl/wire/internal';
+import { mayHoldSecret, pathHint } from '@zkl/wire/internal';
 import type { z } from 'zod';
 import { checkAliases, mergeAliases } from './aliases.js';
 import { optionsSchema, type OrHostname, type ParsedOptions, type ServerOptionsInput } from './define-options.js';
@@ -281,7 +281,7 @@ export function printableOptions(options: ServerOptions): Readonly<Record<string
     join: join.map(formatAddress),
     advertise: advertise && formatAddress(advertise),
     peerSecret: peerSecret === undefined ? undefined : '(secret)',
-    tls: { ...tls, keyFile: pathMistake(tls.keyFile ?? '') === undefined ? tls.keyFile : '(secret)' },
+    tls: { ...tls, keyFile: pathHint(tls.keyFile ?? '') === undefined ? tls.keyFile : '(secret)' },
   };
   for (const derived of ['ownAddress', 'isInitial', 'acceptsNewMembers']) delete printable[derived];
   return printable;

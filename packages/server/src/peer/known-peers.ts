@@ -15,7 +15,7 @@ import type { TcpPeerTransportOptions } from './transport-options.js';
  * or that has a later list. This needs `acceptsNewMembers`: without a peer secret anybody passes
  * the handshake, so only the configured servers may connect, whatever the log says.
  */
-export class PeerDirectory {
+export class KnownPeers {
   members: ReadonlyMap<ServerId, PeerAddress>;
   /** The zxid of `members`. Undefined while the log has no member list. */
   zxid: Zxid | undefined;

@@ -1,4 +1,4 @@
-import { Measures } from '../metrics/event-metrics.js';
+import { EventMetrics } from '../metrics/event-metrics.js';
 import { ServerMetrics } from '../metrics/metrics.js';
 import { idleMetrics } from './idle-metrics.js';
 import { markdownTable } from './markdown-table.js';
@@ -11,7 +11,7 @@ const BUSIEST_OWNERS = / of this server's 10 busiest owners: .*/;
 
 /** Generates docs/reference/metrics.md from the output of `GET /metrics`. */
 export async function metricsPage(): Promise<string> {
-  const measures = new Measures();
+  const measures = new EventMetrics();
   const metrics = new ServerMetrics(idleMetrics, measures);
   measures.operations.durations.observe(1, 'get');
   metrics.onRequestEnd('zkl.v1.ZnodeService/Get', 'OK', 1);

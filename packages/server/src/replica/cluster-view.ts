@@ -3,7 +3,7 @@ import type { Member, NodeStatus, ServerId, Status } from '@zkl/consensus';
 import { MemberEndpointSchema, type MemberEndpoint } from '@zkl/protocol';
 import { rejected, type Failure } from '../base/errors/failure.js';
 import { uuidMismatchFailure, NO_CLUSTER_UUID, type ClusterUuids } from './cluster-uuid.js';
-import { diskTroubleOf, type DiskStatus } from './disk-failure.js';
+import { diskFailureOf, type DiskStatus } from './disk-failure.js';
 
 /** The part of the consensus node's status that the view keeps. */
 type ViewStatus = Status & DiskStatus & Partial<Pick<NodeStatus, 'caughtUp'>>;
@@ -119,7 +119,7 @@ export class ClusterView {
     if (this.ready) return undefined;
     // The source relies on the peers' handshakes, which are outdated once the cluster has served.
     const atStart = this.#hasServed ? undefined : this.#sources.obstacle?.();
-    const known = diskTroubleOf(this.#status) ?? atStart;
+    const known = diskFailureOf(this.#status) ?? atStart;
     const reason = known === undefined ? this.#withheld?.message : `${known}.`;
     return reason && `${reason.charAt(0).toUpperCase()}${reason.slice(1)}`;
   }
@@ -209,7 +209,7 @@ export class ClusterView {
     if (status.serving) this.#noQuorumSinceMs = undefined;
     else this.#noQuorumSinceMs ??= performance.now();
     this.#updateStaleTimer(status.serving && status.caughtUp === true);
-    this.withhold('disk', status.withdrawn && diskTroubleOf(status));
+    this.withhold('disk', status.withdrawn && diskFailureOf(status));
     const same =
       before.role === status.role &&
       before.serving === status.serving &&

@@ -4,7 +4,7 @@ import type { NodeStatus } from '@zkl/consensus';
 export type DiskStatus = Partial<Pick<NodeStatus, 'withdrawn' | 'waitsForDisk' | 'leadsWithoutDisk' | 'writesRefused'>>;
 
 /** Why this server's disk keeps it from serving clients, if it does. */
-export function diskTroubleOf({ withdrawn, waitsForDisk, writesRefused }: DiskStatus): string | undefined {
+export function diskFailureOf({ withdrawn, waitsForDisk, writesRefused }: DiskStatus): string | undefined {
   if (withdrawn === 'lagging')
     return 'this server cannot keep up with the leader, because its disk or its network is too slow; it serves clients again once it has caught up';
   if (withdrawn === undefined && waitsForDisk !== true) return undefined;

@@ -1,6 +1,6 @@
 import { ZXID_ZERO, type RecoveredLog, type Zxid } from '@zkl/consensus';
 import { expect, it } from 'vitest';
-import { endOfOwnData } from './replay-target.js';
+import { replayTargetOf } from './replay-target.js';
 
 const at = (counter: number): Zxid => ({ epoch: 1, counter });
 const NEVER_SYNCED = { acceptedEpoch: 1, currentEpoch: 0 };
@@ -21,5 +21,5 @@ it.each<[string, Partial<RecoveredLog>, Zxid | undefined]>([
   ['damage to a later block', { damage: 'checksum', lastZxid: at(3) }, at(3)],
   ['damage to the first block', { damage: 'checksum', lastZxid: ZXID_ZERO }, undefined],
 ])("finds the end of a server's own data after %s", (_, change, end) => {
-  expect(endOfOwnData({ ...LOG, ...change })).toEqual(end);
+  expect(replayTargetOf({ ...LOG, ...change })).toEqual(end);
 });

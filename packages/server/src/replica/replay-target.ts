@@ -5,7 +5,7 @@ import { maxZxid, minZxid, sameZxid, ZXID_ZERO, type RecoveredLog, type Zxid } f
  * Undefined if it must get its data from a leader: the directory is new, its first synchronization
  * was interrupted, or damage has left nothing.
  */
-export function endOfOwnData({
+export function replayTargetOf({
   snapshotZxid,
   committedZxid,
   lastZxid,

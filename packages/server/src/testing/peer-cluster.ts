@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import type { Message, PeerEvents, ServerId, Zxid } from '@zkl/consensus';
 import { silentLogger, type LogFields, type Logger } from '../base/logging/logger.js';
-import { listenOnePort, type OnePort } from '../api/port/shared-port.js';
+import { listenSharedPort, type SharedPort } from '../api/port/shared-port.js';
 import { PEER_MAGIC } from '../peer/frames/peer-magic.js';
 import { FRAME_LENGTH_BYTES } from '../peer/frames/frame.js';
 import { FrameCursor } from '../peer/frames/frame-cursor.js';
@@ -16,7 +16,7 @@ import type { TcpPeerTransportOptions } from '../peer/transport-options.js';
  */
 export interface TestPeer {
   readonly id: ServerId;
-  readonly port: OnePort;
+  readonly port: SharedPort;
   readonly transport: TcpPeerTransport;
   readonly logger: RecordingLogger;
   /** The open incoming peer connections, each with the server id from its hello frame. */
@@ -71,7 +71,7 @@ export class TestCluster {
   readonly peers = new Map<ServerId, TestPeer>();
   readonly members = new Map<ServerId, { host: string; port: number }>();
   readonly #limits: PeerLimits;
-  readonly #ports: OnePort[] = [];
+  readonly #ports: SharedPort[] = [];
   readonly #transports: TcpPeerTransport[] = [];
 
   constructor(limits: PeerLimits = {}) {
@@ -101,7 +101,7 @@ export class TestCluster {
     const { join = true, port: listenPort = 0, ...override } = options;
     const logger = new RecordingLogger();
     const sockets = new Map<Socket, ServerId>();
-    const port = await listenOnePort({
+    const port = await listenSharedPort({
       host: '127.0.0.1',
       port: listenPort,
       limits: {},

@@ -8,7 +8,7 @@ import { encodeCommand, type Command } from '@zkl/wire';
 import { encodeBackup } from '../backup/backup-file.js';
 import { followPath } from '../backup/follow-files.js';
 import { FRAME, FrameWriter, openingOf } from '../backup/frames.js';
-import { encodeHead, type BackupHead, type LogHead } from '../backup/headers.js';
+import { encodeHead, type BackupHead, type LogHeader } from '../backup/headers.js';
 import { joinRecords } from '../backup/records.js';
 
 export const MINUTE_MS = 60_000;
@@ -105,7 +105,7 @@ export class TestLog {
     directory: string,
     chain: number,
     [from, to]: [number, number],
-    head?: Partial<LogHead>,
+    head?: Partial<LogHeader>,
   ): Promise<string> {
     const after = this.zxidAt(from);
     const file = followPath(directory, chain, after, 'zklw');

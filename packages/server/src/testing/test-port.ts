@@ -1,7 +1,12 @@
 import { request as httpRequest } from 'node:http';
 import { connect as http2Connect, type ClientHttp2Session } from 'node:http2';
 import { connect, type Socket } from 'node:net';
-import { listenOnePort, type ConnectionRefusal, type OnePort, type OnePortOptions } from '../api/port/shared-port.js';
+import {
+  listenSharedPort,
+  type ConnectionRefusal,
+  type SharedPort,
+  type SharedPortOptions,
+} from '../api/port/shared-port.js';
 import type { PortLimits } from '../options/port-limits.js';
 
 const closers: (() => void | Promise<void>)[] = [];
@@ -12,15 +17,15 @@ export async function closeAll(): Promise<void> {
 }
 
 export interface Opened {
-  readonly port: OnePort;
+  readonly port: SharedPort;
   readonly peers: { socket: Socket; head: Buffer }[];
   readonly refused: ConnectionRefusal[];
 }
 
-export async function open(limits: PortLimits = {}, onHttp?: OnePortOptions['onHttp']): Promise<Opened> {
+export async function open(limits: PortLimits = {}, onHttp?: SharedPortOptions['onHttp']): Promise<Opened> {
   const peers: Opened['peers'] = [];
   const refused: ConnectionRefusal[] = [];
-  const port = await listenOnePort({
+  const port = await listenSharedPort({
     host: '127.0.0.1',
     port: 0,
     limits,
@@ -36,7 +41,7 @@ export async function open(limits: PortLimits = {}, onHttp?: OnePortOptions['onH
 }
 
 /** Connects a raw socket to the port, and records what it receives and whether it has closed. */
-export function dial(port: OnePort): { socket: Socket; received: () => string; closed: () => boolean } {
+export function dial(port: SharedPort): { socket: Socket; received: () => string; closed: () => boolean } {
   const socket = connect({ port: port.address.port, host: '127.0.0.1' });
   let received = '';
   let closed = false;
@@ -47,7 +52,7 @@ export function dial(port: OnePort): { socket: Socket; received: () => string; c
   return { socket, received: () => received, closed: () => closed };
 }
 
-export function session(port: OnePort): ClientHttp2Session {
+export function session(port: SharedPort): ClientHttp2Session {
   const client = http2Connect(`http://127.0.0.1:${port.address.port}`);
   client.on('error', () => undefined);
   closers.push(() => client.destroy());
@@ -65,7 +70,7 @@ export function get2(client: ClientHttp2Session, path: string): Promise<string> 
   });
 }
 
-export function get1(port: OnePort, path: string): Promise<{ status: number | undefined; body: string }> {
+export function get1(port: SharedPort, path: string): Promise<{ status: number | undefined; body: string }> {
   return new Promise((resolve, reject) => {
     const request = httpRequest({ port: port.address.port, host: '127.0.0.1', path }, (response) => {
       let body = '';

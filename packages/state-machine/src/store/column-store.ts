@@ -14,7 +14,7 @@ import { ChildOrder } from './child-order.js';
 import { CopyPool } from './copy-pool.js';
 import { finish } from './hash.js';
 import * as f from './node-fields.js';
-import { NodeExtras } from './znode-lifetimes.js';
+import { ZnodeLifetimes } from './znode-lifetimes.js';
 import { NodeTable } from './node-table.js';
 import { QuotaTable } from './quota-table.js';
 import { assertSameSlot, type Journal, type RemovedNode } from './removed-node.js';
@@ -37,7 +37,7 @@ export class ColumnStore implements ZnodeStore {
   readonly table: NodeTable;
   readonly #index = new SlotIndex();
   readonly #order: ChildOrder;
-  readonly extras: NodeExtras;
+  readonly extras: ZnodeLifetimes;
   readonly quotas: QuotaTable;
   readonly acls: AclTable;
   readonly #copies = new CopyPool();
@@ -48,7 +48,7 @@ export class ColumnStore implements ZnodeStore {
 
   constructor(seed = 0, slabBytes?: number) {
     this.table = new NodeTable(slabBytes);
-    this.extras = new NodeExtras(this.table);
+    this.extras = new ZnodeLifetimes(this.table);
     this.quotas = new QuotaTable(this.table);
     this.#seed = seed | 0;
     this.#order = new ChildOrder(this.table, this.#seed);

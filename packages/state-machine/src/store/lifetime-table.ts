@@ -31,7 +31,7 @@ const EXTRA_TAG = 102;
  * A side table for the fields of ephemeral, container and TTL znodes. Other znodes have no row
  * here.
  */
-export class ExtraTable {
+export class LifetimeTable {
   readonly rows = new Rows(STRIDE);
   /** The part of the state digest that covers ephemeral, container and TTL attributes. */
   digestA = 0;

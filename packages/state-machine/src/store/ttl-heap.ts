@@ -1,4 +1,4 @@
-import { PLACE, type ExtraTable } from './lifetime-table.js';
+import { PLACE, type LifetimeTable } from './lifetime-table.js';
 
 const FIRST_CAPACITY = 64;
 
@@ -9,11 +9,11 @@ const FIRST_CAPACITY = 64;
  */
 export class TtlHeap {
   count = 0;
-  readonly #extras: ExtraTable;
+  readonly #extras: LifetimeTable;
   #keys = new Float64Array(FIRST_CAPACITY);
   #slots = new Int32Array(FIRST_CAPACITY);
 
-  constructor(extras: ExtraTable) {
+  constructor(extras: LifetimeTable) {
     this.#extras = extras;
   }
 

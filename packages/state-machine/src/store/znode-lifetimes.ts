@@ -1,7 +1,7 @@
 import { MODE_CONTAINER, MODE_EPHEMERAL, MODE_TTL, type SessionId, type Zxid } from '@zkl/wire';
 import { assert } from '../assert.js';
 import * as x from './lifetime-table.js';
-import { ExtraTable } from './lifetime-table.js';
+import { LifetimeTable } from './lifetime-table.js';
 import * as f from './node-fields.js';
 import type { NodeTable } from './node-table.js';
 import { SessionTable } from './session-table.js';
@@ -30,13 +30,13 @@ export const ORIGIN_EXPLICIT = 2;
  * empty containers and expired znodes are found without a scan. These indexes are derived from the
  * rest of the state, so they are in neither digests nor snapshots.
  */
-export class NodeExtras {
+export class ZnodeLifetimes {
   /**
    * The server's monotonic clock. It only schedules when TTL znodes are checked, and affects no
    * result.
    */
   nowMs = 0;
-  readonly table = new ExtraTable();
+  readonly table = new LifetimeTable();
   readonly sessions = new SessionTable();
   readonly #nodes: NodeTable;
   readonly #ttl: TtlHeap;
@@ -246,12 +246,12 @@ export class NodeExtras {
  * restore their order is arbitrary until each has been used again.
  */
 class EmptyContainers {
-  readonly #table: ExtraTable;
+  readonly #table: LifetimeTable;
   /** The ends of the list, as slot + 1 in the extra table, or 0 if the list is empty. */
   #first = 0;
   #last = 0;
 
-  constructor(table: ExtraTable) {
+  constructor(table: LifetimeTable) {
     this.#table = table;
   }
 

@@ -1,6 +1,11 @@
 import { posix } from 'node:path';
 import { isZklError, type WatchStep } from '@zkl/client-sdk';
-import { PATIENTLY, type ClientObserver, type ObservedOperation, type Operation } from '@zkl/client-sdk/internal';
+import {
+  RECIPE_TIMEOUT_MS,
+  type ClientObserver,
+  type ObservedOperation,
+  type Operation,
+} from '@zkl/client-sdk/internal';
 import type { CallType, FaultInjector, Target } from './faults.js';
 import type { ScheduledProcess } from './scheduler.js';
 import { show } from './trace.js';
@@ -45,7 +50,7 @@ export class ClientActivity implements ClientObserver {
     const steps: readonly Step[] = request.kind === 'transaction' ? request.then : [request];
     // Only recipes use this timeout. Their other writes, such as the record of a job, do matter.
     const isOfLock =
-      timeoutMs === PATIENTLY.timeoutMs && (body.kind === 'read' || QUEUE_ENTRY.test(steps.at(-1)?.path ?? ''));
+      timeoutMs === RECIPE_TIMEOUT_MS && (body.kind === 'read' || QUEUE_ENTRY.test(steps.at(-1)?.path ?? ''));
     return this.#onCall(isOfLock || request.kind.startsWith('session') ? 'lock' : body.kind, request.kind, steps);
   }
 

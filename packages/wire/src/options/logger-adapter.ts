@@ -5,7 +5,7 @@ type Level = 'debug' | 'info' | 'warn' | 'error' | 'fatal';
 type Methods = Readonly<Record<string, ((...values: unknown[]) => unknown) | undefined>>;
 
 /** Writes one line. It never throws. */
-export type LogWriter = (level: Level, fields: { readonly event: string }, message?: string) => void;
+export type LoggerAdapter = (level: Level, fields: { readonly event: string }, message?: string) => void;
 
 export const LOGGERS_HINT = 'Pass console, a logger of pino, winston or NestJS, or false';
 
@@ -22,10 +22,10 @@ const METHODS: Readonly<Record<Level, readonly string[]>> = {
  * @param onFailure - Receives an exception or a rejection of the logger, and the lost message.
  * @returns Undefined if the value is not a logger.
  */
-export function toLogWriter(
+export function toLoggerAdapter(
   given: unknown,
   onFailure: (error: unknown, message: string) => void,
-): LogWriter | undefined {
+): LoggerAdapter | undefined {
   const logger = Object(given) as Methods;
   const methodOf = (level: Level): string | undefined =>
     METHODS[level].find((name) => typeof logger[name] === 'function');

@@ -5,6 +5,6 @@ const CREDENTIAL = /-----BEGIN |LS0tLS1CRUdJT|\bzkl_[\w-]{43}|\bemtsX[\w+/]{57}|
  * Why a file cannot be opened, if its name is a credential. The caller must then print neither the
  * name nor the error of the file system, which repeats it.
  */
-export function pathMistake(path: string): string | undefined {
+export function pathHint(path: string): string | undefined {
   return CREDENTIAL.test(path) ? 'it is a certificate, a key or a token, not a path: save it in a file' : undefined;
 }

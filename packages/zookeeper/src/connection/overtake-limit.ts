@@ -4,7 +4,7 @@ import type { Runtime } from '../runtime.js';
  * Limits the connections that send ahead of the server's delivery queue in one turn of the event
  * loop. The queue has such a budget for session streams, which ZooKeeper clients must not use up.
  */
-export class Overtakes {
+export class OvertakeLimit {
   readonly #runtime: Pick<Runtime, 'nextTurn'>;
   readonly #countMax: number;
   #count = 0;

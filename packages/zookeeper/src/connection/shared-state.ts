@@ -4,7 +4,7 @@ import type { FrontEndLimits } from '../limits.js';
 import type { Counters } from '../stats.js';
 import type { ThrottledLog } from '../throttled-log.js';
 import type { WatchTable } from '../watches/watch-table.js';
-import type { Overtakes } from './overtake-limit.js';
+import type { OvertakeLimit } from './overtake-limit.js';
 
 /** What the connections of one front end share. */
 export interface SharedState {
@@ -13,7 +13,7 @@ export interface SharedState {
   readonly counters: Counters;
   readonly log: ThrottledLog;
   readonly watches: WatchTable;
-  readonly overtakes: Overtakes;
+  readonly overtakes: OvertakeLimit;
   /** Scratch space for encoding writes. Each use ends within one synchronous call. */
   readonly operations: ByteWriter;
   /** The connection of this socket has closed, and leaves the socket to the front end. */

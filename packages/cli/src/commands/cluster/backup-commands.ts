@@ -48,7 +48,7 @@ export const backupCommands: readonly CommandSpec[] = [
     args: '<target>',
     argTypes: ['file'],
     summary: 'save a backup to a file, into a directory/, or to - (standard output)',
-    teaches:
+    explanation:
       'A follower confirms with a quorum that it has every acknowledged write, then sends its ' +
       'latest snapshot and the log after it. The file gets its final name only once it is ' +
       'complete and synced to disk. Use `zkl-server restore` to create a cluster from it.',
@@ -61,7 +61,7 @@ export const backupCommands: readonly CommandSpec[] = [
     args: '<source>',
     argTypes: ['file'],
     summary: 'check that a backup file, or a directory of backups, can be restored',
-    teaches:
+    explanation:
       'Restores the data into memory and compares its digest with the digest that the server ' +
       'recorded. This command does not need a cluster.',
     examples: ['backup verify orders.zklb'],
@@ -82,7 +82,7 @@ export const backupCommands: readonly CommandSpec[] = [
     args: '<target>',
     argTypes: ['file'],
     summary: 'continuously copy a backup and all later writes into a directory, until Ctrl-C',
-    teaches:
+    explanation:
       'Polls a server for committed log blocks five times per second and syncs them to disk. ' +
       'After a restart it resumes where it stopped. `zkl-server restore --until` can restore ' +
       'the state as of any write in the directory.',
@@ -161,10 +161,10 @@ function momentOf({ zxid, timeMs }: Pick<VerifiedRange, 'zxid' | 'timeMs'>): { z
 
 async function follow(
   { connection, output, signal }: Context,
-  folder: string,
+  directory: string,
   { keep, every, everyBytes }: OptionValues<typeof followOptions>,
 ): Promise<void> {
-  if (folder === '' || folder === '-')
+  if (directory === '' || directory === '-')
     throw new UsageError('`backup follow` requires a directory', 'Specify the path of a new directory.');
   const { followCluster } = await import('@zkl/server/backup');
   await using client = await connection.another({ messageBytesMax: LOG_MESSAGE_BYTES_MAX });
@@ -174,7 +174,7 @@ async function follow(
     output.answer({ command: 'backup follow', time, ...event, zxid }, () => showLines(`${time}  ${wordsOf(event)}`));
   };
   const { backupSource } = await import('@zkl/client-sdk/backup');
-  await followCluster(backupSource(client), folder, { signal, keep, everyMs: every, everyBytes, onEvent });
+  await followCluster(backupSource(client), directory, { signal, keep, everyMs: every, everyBytes, onEvent });
 }
 
 function wordsOf(event: FollowEvent): string {

@@ -58,7 +58,7 @@ export const benchCommand: CommandSpec = defineCommand({
   args: '[kind]',
   argTypes: [{ oneOf: ['writes', 'reads', 'mixed'] }],
   summary: 'measure throughput and latency',
-  teaches:
+  explanation:
     'The kind is writes (the default), reads or mixed. The benchmark creates a znode ' +
     '/zkl-bench-... with children, writes and reads the children, and deletes them all when ' +
     'it exits, even after Ctrl-C. Each request starts when an earlier one completes, so ' +
@@ -103,11 +103,11 @@ async function bench(
   const [first] = clients as [Client];
   const value = new Uint8Array(valueBytes).fill(122);
   // Setup ignores the abort signal: cleanup needs the path of the znode that gets created.
-  const { path: folder } = await first.create('/zkl-bench-', null, { sequential: true });
+  const { path: directory } = await first.create('/zkl-bench-', null, { sequential: true });
   try {
-    const paths = Array.from({ length: znodes }, (_, index) => `${folder}/${index}`);
+    const paths = Array.from({ length: znodes }, (_, index) => `${directory}/${index}`);
     await Promise.all(paths.map((path) => first.create(path, value)));
-    output.note(`${kind} on ${folder} for ${seconds} s, after ${warmupSeconds} s of warm-up`);
+    output.note(`${kind} on ${directory} for ${seconds} s, after ${warmupSeconds} s of warm-up`);
     const result = await runLoad({
       kind,
       clients,
@@ -123,7 +123,7 @@ async function bench(
     show(context, { command: 'bench', kind, clients: clients.length, inFlight, valueBytes }, result);
     return signal.aborted ? EXIT_INTERRUPTED : requireSuccesses(result);
   } finally {
-    await first.deleteRecursive(folder);
+    await first.deleteRecursive(directory);
   }
 }
 

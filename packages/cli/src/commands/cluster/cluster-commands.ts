@@ -48,7 +48,7 @@ export const clusterCommands: readonly CommandSpec[] = [
   defineCommand({
     name: 'cluster start',
     summary: 'start a local cluster, with one process per server',
-    teaches:
+    explanation:
       'Each server has its own data directory and listens on one port. The command waits until ' +
       'the servers have elected a leader and are serving. They keep running after you close the ' +
       'terminal. A stopped cluster restarts with its existing data. The cluster directory gets a ' +
@@ -61,7 +61,7 @@ export const clusterCommands: readonly CommandSpec[] = [
   {
     name: 'cluster status',
     summary: 'show every server and its process, including servers that are down',
-    teaches: 'As with `status`, the exit code is 0 if any server responds, and 1 if none does.',
+    explanation: 'As with `status`, the exit code is 0 if any server responds, and 1 if none does.',
     examples: ['cluster status'],
     run: async (context) => {
       await using cluster = await context.connection.cluster();
@@ -80,7 +80,7 @@ export const clusterCommands: readonly CommandSpec[] = [
     name: 'cluster resize',
     args: '<size>',
     summary: 'add or remove servers while the cluster serves',
-    teaches:
+    explanation:
       'A new server joins as an observer, receives the data from the leader, and is promoted ' +
       'when that makes the number of voters odd. Shrinking removes the servers with the highest ' +
       'ids, stops them and deletes their data. Sessions, locks and watches continue. Servers ' +

@@ -14,7 +14,7 @@ export const clusterFaultCommands: readonly CommandSpec[] = [
   {
     name: 'cluster kill-leader',
     summary: 'kill -9 the leader, and watch the others elect a new one',
-    teaches:
+    explanation:
       'The process dies without warning, as in a power failure. Its connections break and the ' +
       'followers start an election. The server with the most up-to-date log wins, so the new ' +
       'leader has every write that a majority acknowledged. It starts a new epoch, synchronizes ' +
@@ -36,7 +36,7 @@ export const clusterFaultCommands: readonly CommandSpec[] = [
     name: 'cluster kill',
     args: '<server>',
     summary: 'kill -9 one server, given as an id, `leader` or `follower`',
-    teaches:
+    explanation:
       'The cluster keeps working while a minority of its servers is down. If you kill one more, ' +
       'writes wait until a majority is running again.',
     examples: ['cluster kill 3', 'cluster kill follower'],
@@ -62,7 +62,7 @@ export const clusterFaultCommands: readonly CommandSpec[] = [
     name: 'cluster restart',
     args: '[server]',
     summary: 'restart a server and watch it catch up; without an id, restart all that are down',
-    teaches:
+    explanation:
       'The server loads its own snapshot and log, and joins the current leader without an ' +
       'election. The leader sends it the writes that it missed, or a full snapshot if those ' +
       'writes have been purged from the log. Log entries that never reached a majority are ' +

@@ -2,19 +2,19 @@ import type { Problem } from '@zkl/client-sdk/internal/problems';
 import { CommandError } from '../../output/explain-error.js';
 import { formatCluster, jsonServer } from '../../output/cluster-table.js';
 import type { ServerRow } from '../../output/server-row.js';
-import { formatFacts, jsonFacts } from '../../output/result-metadata.js';
+import { formatMetadata, jsonMetadata } from '../../output/result-metadata.js';
 import type { CommandSpec } from '../../framework/command.js';
 import { callOptions, type Context, timed } from '../../framework/context.js';
 import { serverId } from '../../framework/arguments/option-parsers.js';
 import { isUp } from '../../shell/pinned-server.js';
 
 /** The commands about the connection. */
-export const sessionCommands: readonly CommandSpec[] = [
+export const connectCommands: readonly CommandSpec[] = [
   {
     name: 'connect',
     args: '[server]',
     summary: 'send requests to one server only; without an id, let the client choose',
-    teaches:
+    explanation:
       'Every server handles every request. A follower forwards a write to the leader, and ' +
       'responds only after it has applied the write itself. If you connect to a follower and ' +
       'write, the response shows the same leader, and the next read on that follower sees your ' +
@@ -43,7 +43,13 @@ async function connect(context: Context, [wanted]: readonly string[]): Promise<v
   const { result, elapsedMs } = await timed(() => client.connect(call));
   if (shell) shell.pinned = id ?? undefined;
   const facts = { server: result.serverId, leader: result.leaderId, elapsedMs };
-  const object = { command: 'connect', pinned: id, address: result.address, epoch: result.epoch, ...jsonFacts(facts) };
+  const object = {
+    command: 'connect',
+    pinned: id,
+    address: result.address,
+    epoch: result.epoch,
+    ...jsonMetadata(facts),
+  };
   output.answer(object, () => {
     const what = id === null ? `server ${result.serverId}, chosen automatically` : `server ${id} only`;
     const role =
@@ -52,7 +58,7 @@ async function connect(context: Context, [wanted]: readonly string[]): Promise<v
         : result.leaderId
           ? `a follower of server ${result.leaderId}`
           : 'no known leader';
-    return `${output.style.good('connected')} to ${what}: ${result.address}, ${role}, epoch ${result.epoch}\n${formatFacts(facts, output.style)}`;
+    return `${output.style.good('connected')} to ${what}: ${result.address}, ${role}, epoch ${result.epoch}\n${formatMetadata(facts, output.style)}`;
   });
 }
 

@@ -10,7 +10,7 @@ import { integerIn } from '../../framework/arguments/option-parsers.js';
 export const consoleCommand: CommandSpec = defineCommand({
   name: 'console',
   summary: 'serve the web console on this machine, until Ctrl-C',
-  teaches:
+  explanation:
     'Every server has the console at /console/, but that page stops with its server and needs a ' +
     'token. This command passes the calls of the page to any available server, with your ' +
     'certificate or token. It listens on 127.0.0.1 only. Each link that it prints works once, and ' +

@@ -14,7 +14,7 @@ const FIRST_PODS = 3;
 const startupProbeCommand = defineCommand({
   name: 'kubernetes startup-probe',
   summary: "as a pod's startup probe: prevent another bootstrap once its server is ready",
-  teaches:
+  explanation:
     'It fails until /readyz succeeds on the port in ZKL_ADMIN_ADDRESS. It then creates the ' +
     'ConfigMap NAME-begun, where NAME is the StatefulSet in ZKL_ADVERTISE. Pods that start ' +
     'afterwards without data wait for a restore, instead of starting an empty cluster.',
@@ -25,7 +25,7 @@ const startupProbeCommand = defineCommand({
 const preStopCommand = defineCommand({
   name: 'kubernetes pre-stop',
   summary: "as a pod's preStop hook: remove the servers that a scale-down deletes",
-  teaches:
+  explanation:
     'It finds its pod in ZKL_ADVERTISE, and reads the replicas of its StatefulSet from the ' +
     'Kubernetes API. If the pod is beyond that number, it removes all such pods from the cluster ' +
     'in one change, which needs the right `operate`. After a restart, an eviction or scaling to ' +

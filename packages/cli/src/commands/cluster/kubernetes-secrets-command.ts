@@ -8,7 +8,7 @@ export const kubernetesSecretsCommand: CommandSpec = defineCommand({
   name: 'kubernetes secrets',
   args: '<name>',
   summary: "as a Job of the Helm chart: create and renew a cluster's Secrets",
-  teaches:
+  explanation:
     'The Secret NAME-authority holds the CA, the peer secret and the tokens of ops and backup. It ' +
     'is never changed, so keep a copy. The servers mount the Secret NAME, whose certificate is ' +
     'renewed 60 days before it expires. With --policy, a missing NAME is rebuilt from ' +

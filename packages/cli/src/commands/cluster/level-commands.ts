@@ -29,7 +29,7 @@ export const levelCommands: readonly CommandSpec[] = [
   defineCommand({
     name: 'level',
     summary: "show the cluster's feature level, and when it will be raised",
-    teaches:
+    explanation:
       'The feature level determines which kinds of entries the log may contain. A release can ' +
       'introduce a new level, and the cluster moves to it once all servers run that release. ' +
       'Until then you can downgrade. Afterwards the old release cannot open the data, so the ' +
@@ -43,7 +43,7 @@ export const levelCommands: readonly CommandSpec[] = [
   defineCommand({
     name: 'limits',
     summary: 'show or change the cluster-wide limits',
-    teaches:
+    explanation:
       'These limits decide whether a write is accepted, so a change is itself a write and takes ' +
       'effect at the same zxid on all servers. The server options with the same names apply ' +
       'only when a new cluster is bootstrapped.',

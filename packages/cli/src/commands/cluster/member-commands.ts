@@ -17,7 +17,7 @@ export const memberCommands: readonly CommandSpec[] = [
   {
     name: 'members',
     summary: 'show the voters and observers, and how many failures the cluster tolerates',
-    teaches:
+    explanation:
       'A write needs a majority of the voters. An observer has the data and serves clients, but ' +
       'has no vote. A member counts once it is synchronized with the leader. To add a server, ' +
       'start it with --join: it starts as an observer, and is promoted when that makes the ' +
@@ -29,7 +29,7 @@ export const memberCommands: readonly CommandSpec[] = [
     name: 'members remove',
     args: '<servers...>',
     summary: 'remove servers from the cluster, in one change',
-    teaches:
+    explanation:
       'The change needs a majority of the old voters and of the remaining ones. Clients move to ' +
       'other servers and keep their sessions. Stop the removed servers afterwards: one that is ' +
       'started again with its data rejoins. An id that is not a member is reported, and the exit ' +
@@ -45,7 +45,7 @@ export const memberCommands: readonly CommandSpec[] = [
     name: 'lead',
     args: '[server]',
     summary: 'transfer leadership to a voter; without an id, to the most up-to-date one',
-    teaches:
+    explanation:
       'The leader holds back new writes until its successor has the whole log. The successor ' +
       'then starts a new epoch without an election. Clients only see a short delay.',
     examples: ['lead 2', 'lead'],
@@ -59,7 +59,7 @@ export const memberCommands: readonly CommandSpec[] = [
 async function listMembers(context: Context): Promise<void> {
   const { connection, output } = context;
   const list = await readMembers(context);
-  const { problemsOf, toleratedFailuresOf } = await import('@zkl/client-sdk/internal/problems');
+  const { findProblems, toleratedFailuresOf } = await import('@zkl/client-sdk/internal/problems');
   const overview = list.leaderId === 0 ? undefined : await overviewIfAllowed(context, list);
   let { failuresTolerated } = list;
   if (failuresTolerated !== undefined && overview !== undefined) {
@@ -74,7 +74,7 @@ async function listMembers(context: Context): Promise<void> {
   if (overview === undefined || output.json) return;
   const statuses = overview.members.flatMap(({ status }) => status ?? []);
   const facts = { ...overview, data: 'it is not about the members', isLocal: await connection.isLocal() };
-  const problems = problemsOf(facts, (command) => spellCommand(context, command));
+  const problems = findProblems(facts, (command) => spellCommand(context, command));
   for (const warning of policyWarnings(statuses, problems)) output.note(`warning: ${warning}`);
   // The overview of a server that is cut off contradicts the leader's list above.
   if (overview.leaderId === 0) return;

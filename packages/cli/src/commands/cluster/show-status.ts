@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Client } from '@zkl/client-sdk';
-import { notCheckedOf, observationsOf, PROBLEMS, problemsOf, serverNotesOf } from '@zkl/client-sdk/internal/problems';
+import { notCheckedOf, observationsOf, PROBLEMS, findProblems, serverNotesOf } from '@zkl/client-sdk/internal/problems';
 import { joinSignals } from '@zkl/client-sdk/signals';
 import { CatchUpWait } from '../../status/catch-up-wait.js';
 import { readStatus } from '../../status/read-status.js';
@@ -57,7 +57,7 @@ export async function showStatus(context: Context, flags: StatusFlags): Promise<
   const isLocal = hasDefaultEndpoints && (await connection.isLocal());
   const isForScripts = isCheck && (output.json || !output.isTerminal);
   const spell = isForScripts ? spellForScripts : spellCommand;
-  const found = problemsOf({ ...facts, isLocal }, (command) => spell(context, command));
+  const found = findProblems({ ...facts, isLocal }, (command) => spell(context, command));
   const problems = found.filter(({ name }) => !ignore.includes(name));
   // Scripts count and search the lines of the summary, and a problem also names servers and roles.
   const isAside = !isCheck && !output.isTerminal;
@@ -81,7 +81,7 @@ export async function showStatus(context: Context, flags: StatusFlags): Promise<
     );
   }
   if (isForScripts && !output.json) {
-    const complete = problemsOf({ ...facts, isLocal }, (command) => spellCommand(context, command));
+    const complete = findProblems({ ...facts, isLocal }, (command) => spellCommand(context, command));
     const changed = complete.filter((each, at) => problems.includes(found[at]!) && each.remedy !== found[at]!.remedy);
     const lines = changed.map(({ name, remedy }) => `${name}, with commands to paste: ${remedy}`);
     for (const line of new Set(lines)) output.note(line);

@@ -13,7 +13,7 @@ const statusOptions = [
 export const statusCommand: CommandSpec = defineCommand({
   name: 'status',
   summary: 'show every server, and each problem with its remedy',
-  teaches:
+  explanation:
     "logged: the last write on the server's disk. committed: the last write that it knows a " +
     'majority has. applied: the last write included in its state. digest: a hash of the whole ' +
     'state, taken at a zxid that all servers have reached; equal digests mean equal states. ' +

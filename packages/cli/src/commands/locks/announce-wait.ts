@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { Inspector } from '@zkl/client-sdk/inspect';
 import { callOptions, type Context } from '../../framework/context.js';
-import { showName } from '../../output/format-value.js';
+import { escapeName } from '../../output/format-value.js';
 import { describeHolders } from '../../output/session-tables.js';
 
 /** A free lock is acquired sooner. */
@@ -24,5 +24,5 @@ async function announce(context: Context, path: string): Promise<void> {
   signal.throwIfAborted();
   const lock = page?.locks.find((each) => each.path === path);
   const holders = lock && describeHolders(lock);
-  output.note(output.style.quiet(`waiting for ${showName(path)}${holders ? `, held by ${holders}` : ''}`));
+  output.note(output.style.quiet(`waiting for ${escapeName(path)}${holders ? `, held by ${holders}` : ''}`));
 }

@@ -2,12 +2,12 @@ import { isIP, SocketAddress } from 'node:net';
 import { Inspector, missingClientsNotes, type ClientUsage } from '@zkl/client-sdk/inspect';
 import type { CommandSpec } from '../../framework/command.js';
 import { callOptions, timed, type Context } from '../../framework/context.js';
-import { showName } from '../../output/format-value.js';
+import { escapeName } from '../../output/format-value.js';
 import { CommandError, UsageError } from '../../output/explain-error.js';
 import { formatSpan } from '../../output/session-tables.js';
 import { countOf } from '../../output/stat.js';
 import { formatTable } from '../../output/table.js';
-import { answerReport } from './print-report.js';
+import { printReport } from './print-report.js';
 
 /** Selects sessions by their last client. Every field that is set must match. */
 export interface ClientFilter {
@@ -22,7 +22,7 @@ const TOTALS = ['failures', 'refused', 'servers'];
 export const clientsCommand: CommandSpec = {
   name: 'clients',
   summary: 'show what each caller or address holds and sends, the busiest first',
-  teaches:
+  explanation:
     'Adds up all servers and protocols. A client counts under its caller in the access policy, or ' +
     'under its address if it has none. Rates cover the last 5 to 10 seconds. failures counts all ' +
     'errors since the servers started, and refused those by a shared limit. A warning names each ' +
@@ -36,7 +36,7 @@ async function clients(context: Context): Promise<void> {
   const list = await new Inspector(await connection.client()).listClients(callOptions(context));
   if (output.json) for (const client of list.clients) output.answer({ command: 'clients', ...client }, () => '');
   const missing = list.missing.map((server) => ({ ...server }));
-  await answerReport(context, { command: 'clients', clients: list.clients.length, missing }, () => {
+  await printReport(context, { command: 'clients', clients: list.clients.length, missing }, () => {
     const room = { columns: output.columns, optional: ['servers', 'memory', 'failures', 'refused'] };
     return [
       list.clients.length === 0
@@ -50,7 +50,7 @@ async function clients(context: Context): Promise<void> {
 function rowOf({ caller, address, ...usage }: ClientUsage): string[] {
   const rate = (value: number): string => value.toFixed(value > 0 && value < 10 ? 1 : 0);
   return [
-    ...[showName(caller), showName(address) || (caller ? '' : '(embedded)')],
+    ...[escapeName(caller), escapeName(address) || (caller ? '' : '(embedded)')],
     ...[usage.connections, usage.sessions, usage.watches].map(String),
     ...[
       `${(usage.memoryBytes / 1_048_576).toFixed(1)} MiB`,
@@ -85,7 +85,9 @@ export async function endSessionsOf(context: Context, { caller, address }: Clien
     }
     cursor = page.next;
   } while (cursor !== undefined);
-  const owner = showName([caller && `caller ${caller}`, address && `address ${address}`].filter(Boolean).join(' at '));
+  const owner = escapeName(
+    [caller && `caller ${caller}`, address && `address ${address}`].filter(Boolean).join(' at '),
+  );
   const skipped = `skipped ${countOf(unknown, 'session')} whose client no responding server knows: see \`sessions\``;
   if (ids.length === 0) {
     const message = `there is no session of ${owner}${unknown > 0 ? `; ${skipped}` : ''}`;

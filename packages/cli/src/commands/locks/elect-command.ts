@@ -13,7 +13,7 @@ export const electCommand: CommandSpec = defineCommand({
   name: 'elect',
   args: '<path> <command...>',
   summary: 'join a leader election, and run a command while elected',
-  teaches:
+  explanation:
     'Run this on several machines: one is elected and runs the command, and the others wait. ' +
     "If the leader dies, the next candidate is elected as soon as the old leader's session " +
     'expires. If the leader is cut off from the cluster, its command is killed before another ' +

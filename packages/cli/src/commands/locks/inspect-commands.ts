@@ -1,7 +1,7 @@
 import { findDeadlocks, Inspector, type LockInfo, type SessionInfo } from '@zkl/client-sdk/inspect';
 import { conflictNote } from '@zkl/client-sdk/internal';
 import { readZxid } from '@zkl/server/internal/moment';
-import { showName } from '../../output/format-value.js';
+import { escapeName } from '../../output/format-value.js';
 import { CommandError, UsageError } from '../../output/explain-error.js';
 import { formatLocks, formatSessions, formatSpan, jsonLock, jsonSession } from '../../output/session-tables.js';
 import { countOf } from '../../output/stat.js';
@@ -11,7 +11,7 @@ import { spellHint } from '../../framework/hints/spell-command.js';
 import type { OptionValues } from '../../framework/option-values.js';
 import { callOptions, timed, type Context } from '../../framework/context.js';
 import { integerIn } from '../../framework/arguments/option-parsers.js';
-import { answerReport } from './print-report.js';
+import { printReport } from './print-report.js';
 import { clientsCommand, endSessionsOf, ipAddress } from './client-commands.js';
 
 const FREE_LOCK_HINT =
@@ -52,7 +52,7 @@ export const inspectCommands: readonly CommandSpec[] = [
     name: 'locks',
     args: '[path]',
     summary: 'show the holders and waiters of the locks at or below a path',
-    teaches:
+    explanation:
       'Lists the locks, read-write locks, semaphores and leader elections of the SDK, Curator and ' +
       'kazoo, which it recognizes by the names of their ephemeral znodes, and the holders of the ' +
       'redlock adapter. Locks with waiters come first, except with --json. It warns if kinds that ' +
@@ -69,7 +69,7 @@ export const inspectCommands: readonly CommandSpec[] = [
     name: 'sessions',
     args: '[id]',
     summary: 'show the sessions of all clients, or one with its ephemeral znodes',
-    teaches:
+    explanation:
       'client is the name that the client gave itself, by default host#pid; it is not ' +
       'authenticated. caller is its name in the access policy. A session expires unless the leader ' +
       'receives another heartbeat in time. This command needs no quorum.',
@@ -82,7 +82,7 @@ export const inspectCommands: readonly CommandSpec[] = [
     name: 'sessions end',
     args: '[id]',
     summary: "end another client's session, or all of a caller, which releases their locks",
-    teaches:
+    explanation:
       "The leader rejects the session's heartbeats, and the session expires when its timeout has " +
       'passed. The command waits for that. The session does not end at once, because a client that ' +
       "is cut off relies on its locks until then: this way, a client of zkl's SDK has aborted a " +
@@ -120,19 +120,19 @@ async function locks(
   // On standard error, so that a filter such as grep cannot hide it.
   if (more && !output.json)
     output.note(output.style.warn(`stopped at ${countOf(items.length, 'lock')}: raise --limit`));
-  await answerReport(context, { command: 'locks', locks: items.length, more, deadlocks }, () => {
-    if (items.length === 0) return `no ${contended ? 'contended ' : ''}locks at or below ${showName(path)}`;
+  await printReport(context, { command: 'locks', locks: items.length, more, deadlocks }, () => {
+    if (items.length === 0) return `no ${contended ? 'contended ' : ''}locks at or below ${escapeName(path)}`;
     const count = countOf(items.length, 'lock');
     return [
       formatLocks(items, output.style, output.columns),
       more ? `${count}; there may be more: see --limit` : count,
       ...items.flatMap((lock) => {
         const note = conflictNote(lock);
-        return note === undefined ? [] : output.style.bad(`${showName(lock.path)}: ${note}`);
+        return note === undefined ? [] : output.style.bad(`${escapeName(lock.path)}: ${note}`);
       }),
       ...deadlocks.map((paths) =>
         output.style.bad(
-          `possible deadlock: a holder of each of these locks waits for another: ${paths.map(showName).join(', ')}`,
+          `possible deadlock: a holder of each of these locks waits for another: ${paths.map(escapeName).join(', ')}`,
         ),
       ),
       ...(items.some(({ waiters }) => waiters[0]?.mode === 'permit') ? [output.style.quiet(PERMIT_NOTE)] : []),
@@ -161,7 +161,7 @@ async function sessions(context: Context, options: OptionValues<[ReturnType<type
   items.sort((a, b) => (a.sessionId < b.sessionId ? -1 : 1));
   if (output.json)
     for (const session of items) output.answer({ command: 'sessions', ...jsonSession(session) }, () => '');
-  await answerReport(context, { command: 'sessions', sessions: items.length, total, more }, () => {
+  await printReport(context, { command: 'sessions', sessions: items.length, total, more }, () => {
     if (items.length === 0) return 'no sessions';
     const count =
       items.length < total && more
@@ -177,11 +177,11 @@ async function oneSession(context: Context, id: bigint): Promise<void> {
   const [session] = (await inspector.listSessions({ ...callOptions(context), sessionIds: [id], ephemeralsMax: 1_000 }))
     .sessions;
   if (session === undefined) throw noSuchSession(id);
-  await answerReport(context, { command: 'sessions', ...jsonSession(session) }, () => {
+  await printReport(context, { command: 'sessions', ...jsonSession(session) }, () => {
     const hidden = session.ephemeralCount - session.ephemerals.length;
     return [
       formatSessions([session], output.style, output.columns),
-      ...session.ephemerals.toSorted().map(showName),
+      ...session.ephemerals.toSorted().map(escapeName),
       ...(hidden > 0 ? [`${countOf(hidden, 'ephemeral znode is', 'ephemeral znodes are')} not shown`] : []),
     ].join('\n');
   });

@@ -2,7 +2,7 @@ import { isZklError } from '@zkl/client-sdk';
 import { Lock, type Holding } from '@zkl/client-sdk/recipes/lock';
 import { ReadWriteLock } from '@zkl/client-sdk/recipes/read-write-lock';
 import { joinSignals } from '@zkl/client-sdk/signals';
-import { showName } from '../../output/format-value.js';
+import { escapeName } from '../../output/format-value.js';
 import { CommandError, EXIT_OK, UsageError } from '../../output/explain-error.js';
 import type { Output } from '../../output/output.js';
 import { JOBS_MAX } from '../../framework/background-jobs.js';
@@ -38,7 +38,7 @@ export const lockCommand: CommandSpec = defineCommand({
   name: 'lock',
   args: '<path> [command...]',
   summary: 'hold a lock while a command runs, or until stopped if no command is given',
-  teaches:
+  explanation:
     'Each contender creates an ephemeral sequential znode under the path. The lowest number ' +
     'holds the lock. Every waiter watches only its predecessor, so a release wakes one waiter ' +
     'instead of all. A holder that crashes loses the lock when its session expires. A paused ' +
@@ -162,6 +162,6 @@ export function showHolding(
   const object = { command, event: command === 'lock' ? 'acquired' : 'elected', path, fencingToken: String(token) };
   output[hasCommand ? 'event' : 'answer']({ ...object, waitedMs: Math.round(waitedMs) }, () => {
     const what = command === 'lock' ? style.good('holding') : `${style.good('elected')}: leading`;
-    return `${what} ${showName(path)} · ${style.quiet('fencing token')} ${token} · ${style.quiet(`waited ${waitedMs.toFixed(0)} ms`)}`;
+    return `${what} ${escapeName(path)} · ${style.quiet('fencing token')} ${token} · ${style.quiet(`waited ${waitedMs.toFixed(0)} ms`)}`;
   });
 }

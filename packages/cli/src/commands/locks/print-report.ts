@@ -8,7 +8,7 @@ const LEADER_TIMEOUT_MS = 2_000;
  * Prints a report that needs no quorum. Without a leader it would look as if all were well, while
  * it lists holders that have given up their locks, so it then gets a warning.
  */
-export async function answerReport(context: Context, object: JsonObject, text: () => string): Promise<void> {
+export async function printReport(context: Context, object: JsonObject, text: () => string): Promise<void> {
   const { connection, output, signal } = context;
   const { cluster } = await connection.client();
   const view = await cluster.members({ signal, timeoutMs: LEADER_TIMEOUT_MS }).catch(() => undefined);

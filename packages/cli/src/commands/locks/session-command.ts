@@ -6,12 +6,12 @@ import type { Context } from '../../framework/context.js';
 import { sessionTimeoutOption, useSession } from '../../framework/own-session.js';
 
 /** `session`: shows, opens or closes the shell's session. */
-export const ownSessionCommand: CommandSpec = defineCommand({
+export const sessionCommand: CommandSpec = defineCommand({
   name: 'session',
   args: '[action]',
   argTypes: [{ oneOf: ['open', 'close'] }],
   summary: "show the shell's session; `session open` and `session close` open and close it",
-  teaches:
+  explanation:
     'A session owns ephemeral znodes and locks, which are removed when it closes or expires. ' +
     'The shell opens a session when you create your first ephemeral znode. The client sends ' +
     'heartbeats. If the leader receives none for the session timeout, it expires the session ' +

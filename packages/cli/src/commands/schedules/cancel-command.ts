@@ -3,9 +3,9 @@ import type { JobRun } from '@zkl/client-sdk/recipes/schedule';
 import { commandLine } from '../../framework/hints/spell-command.js';
 import { type CommandSpec, defineCommand } from '../../framework/command.js';
 import type { Context } from '../../framework/context.js';
-import { showName } from '../../output/format-value.js';
+import { escapeName } from '../../output/format-value.js';
 import { CommandError, EXIT_OK, EXIT_UNKNOWN } from '../../output/explain-error.js';
-import { showTime } from '../../output/job-tables.js';
+import { formatTime } from '../../output/job-tables.js';
 import { locate, parseTime, pathOption, refuseCheck, showJobNamedLike } from './schedules-commands.js';
 
 const COMMAND = 'schedules cancel';
@@ -15,7 +15,7 @@ export const cancelCommand: CommandSpec = defineCommand({
   name: COMMAND,
   args: '[name] [time]',
   summary: "stop a job's run, and give its time no further attempt",
-  teaches:
+  explanation:
     'Aborts the signal of the running attempt, or ends a run that waits for its next one. With a time, it ' +
     'cancels only the run for that time. It waits 30 s for the end of the run, or for --timeout, and then exits ' +
     'with 3: the run stays cancelled. Later times run as usual, and `schedules retry` repeats this one. ' +
@@ -63,9 +63,9 @@ function describe(
   { scheduledAt, outcome, isCancelled }: JobRun,
   path?: string,
 ): string {
-  const time = showTime(scheduledAt);
+  const time = formatTime(scheduledAt);
   const retry = ['schedules', 'retry', name, time, ...(path === undefined ? [] : ['--path', path])];
-  const run = `the run of ${showName(name)} for ${time}`;
+  const run = `the run of ${escapeName(name)} for ${time}`;
   return isCancelled
     ? `cancelled ${run}: it has ended. To repeat it, use ${commandLine(context, retry)}.`
     : `${run} ${outcome} before it could be stopped`;

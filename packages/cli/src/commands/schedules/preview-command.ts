@@ -3,7 +3,7 @@ import { previewSchedule } from '@zkl/client-sdk/recipes/schedule';
 import { type CommandSpec, defineCommand } from '../../framework/command.js';
 import { integerIn } from '../../framework/arguments/option-parsers.js';
 import { EXIT_OK, UsageError } from '../../output/explain-error.js';
-import { showTime } from '../../output/job-tables.js';
+import { formatTime } from '../../output/job-tables.js';
 import { parseTime, showJobNamedLike } from './schedules-commands.js';
 
 const COMMAND = 'schedules preview';
@@ -15,7 +15,7 @@ export const previewCommand: CommandSpec = defineCommand({
   name: COMMAND,
   args: '[expression...]',
   summary: 'show the next times of a cron expression, without a cluster',
-  teaches:
+  explanation:
     'Shows each time in UTC and on the clocks of the zone, as a job with this expression would run, also across ' +
     'daylight saving time. It refuses what `schedule` refuses. Put the expression in ' +
     'quotes. Without one, it shows the job that is named "preview".',
@@ -45,7 +45,7 @@ export const previewCommand: CommandSpec = defineCommand({
     const fields = { command: COMMAND, cron, timeZone, times: times.map((time) => time.toISOString()) };
     output.answer(fields, () =>
       [
-        ...times.map((time) => `${showTime(time)}  ${showLocalTime(time, timeZone)}`),
+        ...times.map((time) => `${formatTime(time)}  ${showLocalTime(time, timeZone)}`),
         ...(times.length < (count ?? COUNT) ? ['It has no further times.'] : []),
       ].join('\n'),
     );

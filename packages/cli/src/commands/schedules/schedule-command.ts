@@ -8,7 +8,7 @@ import type { OptionValues } from '../../framework/option-values.js';
 import type { Context } from '../../framework/context.js';
 import { duration, integerIn } from '../../framework/arguments/option-parsers.js';
 import { aborted, sessionTimeoutOption } from '../../framework/own-session.js';
-import { showName } from '../../output/format-value.js';
+import { escapeName } from '../../output/format-value.js';
 import { UsageError } from '../../output/explain-error.js';
 import type { Output } from '../../output/output.js';
 import { applyQuiet, FENCING_TOKEN_VARIABLE, quietOption, runFenced } from '../locks/run-fenced.js';
@@ -62,7 +62,7 @@ export const scheduleCommand: CommandSpec = defineCommand({
   name: 'schedule',
   args: '<name> <command...>',
   summary: 'run a command at the times of a cron expression, on one of several machines',
-  teaches:
+  explanation:
     'Keep this running on several machines. At each scheduled time one of them runs the command, ' +
     'and a missed or interrupted run is made up. An exit code other than 0 is a failed attempt. ' +
     'The command receives ZKL_SCHEDULED_AT, ZKL_LAST_SUCCESS_AT, ZKL_ATTEMPT and ' +
@@ -90,7 +90,7 @@ export const scheduleCommand: CommandSpec = defineCommand({
       throw error;
     }
     output.event({ command: 'schedule', event: 'scheduled', name }, () =>
-      showName(`scheduled ${name} at ${settings.cron} (${settings.timeZone ?? 'UTC'}), until Ctrl-C`),
+      escapeName(`scheduled ${name} at ${settings.cron} (${settings.timeZone ?? 'UTC'}), until Ctrl-C`),
     );
     await aborted(signal);
   },
@@ -117,10 +117,11 @@ function toScheduleOptions(options: OptionValues<typeof scheduleOptions>): Sched
 /** Failed attempts and outages reach only the client's logger, and --quiet must not hide them. */
 function loggerOf(output: Output, name: string): ClientLogger {
   return {
-    info: ({ event }, message) => output.event({ command: 'schedule', event, name, message }, () => showName(message)),
+    info: ({ event }, message) =>
+      output.event({ command: 'schedule', event, name, message }, () => escapeName(message)),
     warn: ({ event }, message) =>
       output.error({ command: 'schedule', event, name, error: { code: event.toUpperCase(), message } }, () =>
-        output.style.warn(showName(message)),
+        output.style.warn(escapeName(message)),
       ),
   };
 }
@@ -134,7 +135,7 @@ async function runAttempt(context: Context, name: string, words: readonly string
   const report = (event: string): void =>
     output.event(
       { command: 'schedule', event, name, scheduledAt, attempt, fencingToken: String(run.token) },
-      () => `${event} ${showName(name)} for ${scheduledAt} · attempt ${attempt}`,
+      () => `${event} ${escapeName(name)} for ${scheduledAt} · attempt ${attempt}`,
     );
   const variables = {
     ZKL_SCHEDULED_AT: scheduledAt,

@@ -5,9 +5,9 @@ import { Schedules, type JobStatus } from '@zkl/client-sdk/recipes/schedule';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
 import type { OptionValues } from '../../framework/option-values.js';
 import { callOptions, type Context } from '../../framework/context.js';
-import { showName } from '../../output/format-value.js';
+import { escapeName } from '../../output/format-value.js';
 import { CommandError, EXIT_FAILED, EXIT_OK, UsageError } from '../../output/explain-error.js';
-import { formatJob, formatJobs, formatLongRun, formatProblems, jsonJob, showTime } from '../../output/job-tables.js';
+import { formatJob, formatJobs, formatLongRun, formatProblems, jsonJob, formatTime } from '../../output/job-tables.js';
 import type { JsonObject, Output } from '../../output/output.js';
 import { countOf } from '../../output/stat.js';
 
@@ -28,7 +28,7 @@ export const schedulesCommands: readonly CommandSpec[] = [
     name: 'schedules',
     args: '[name]',
     summary: 'show the scheduled jobs, or one with its instances and recent runs',
-    teaches:
+    explanation:
       "Shows the jobs of `zkl schedule` and of the SDK's `schedule`, with times in UTC. A job has a " +
       'problem if it has failed, is overdue, has no instance or a damaged record, or if its instances have ' +
       'had different expressions for over an hour. A job in a subfolder is named FOLDER/NAME, and ' +
@@ -41,14 +41,14 @@ export const schedulesCommands: readonly CommandSpec[] = [
   }),
   action('run', run, {
     summary: 'run a job now, even if it is paused',
-    teaches:
+    explanation:
       'Stores the request, and does not wait for the run. If a run is due or waits for a retry, that one starts. ' +
       'Any other run is for the present time: to repeat a time that has failed, use `schedules retry`.',
   }),
   action('retry', retry, {
     args: '<name> [time]',
     summary: 'repeat the time of a job that has failed, even if the job is paused',
-    teaches:
+    explanation:
       'The run gets the scheduled time of the failed one, and so its idempotency key, and all its attempts. ' +
       'Without a time, it is the failure that --check reports. The command does not wait for the run.',
     examples: ['schedules retry backup', 'schedules retry backup 2026-01-31T03:00:00Z'],
@@ -86,7 +86,7 @@ type Action = (
 function action(
   word: string,
   perform: Action,
-  help: Pick<CommandSpec, 'summary'> & Partial<Pick<CommandSpec, 'args' | 'teaches' | 'examples'>>,
+  help: Pick<CommandSpec, 'summary'> & Partial<Pick<CommandSpec, 'args' | 'explanation' | 'examples'>>,
 ): CommandSpec {
   const command = `schedules ${word}`;
   return defineCommand({
@@ -133,13 +133,13 @@ export function parseTime(
   if (time === undefined) return undefined;
   // Without a zone, the time would be a local one, while all that are shown are in UTC.
   if (/T.*(Z|[+-]\d\d:\d\d)$/.test(time) && Date.parse(time) >= 0) return new Date(time);
-  throw new UsageError(`invalid time: ${showName(time)}`, hint);
+  throw new UsageError(`invalid time: ${escapeName(time)}`, hint);
 }
 
 function call(method: 'pause' | 'resume' | 'remove', describe: (name: string) => string): Action {
   return async (schedules, [name = ''], options) => {
     await schedules[method](name, options);
-    return { text: describe(showName(name)) };
+    return { text: describe(escapeName(name)) };
   };
 }
 
@@ -149,9 +149,9 @@ async function run(...[schedules, [name = ''], options]: Parameters<Action>): Re
   // The request needs no grant to read, and reports any other error itself.
   const job = await schedules.get(name, options).catch(() => undefined);
   await schedules.runNow(name, options);
-  const text = `requested a run of ${showName(name)}: ${AFTER_REQUEST}`;
+  const text = `requested a run of ${escapeName(name)}: ${AFTER_REQUEST}`;
   if (job?.problems.some(({ kind }) => kind === 'failed') !== true) return { text };
-  const time = showTime(failedTimes({ runs: job.runs.filter(({ isCancelled }) => !isCancelled) })[0]);
+  const time = formatTime(failedTimes({ runs: job.runs.filter(({ isCancelled }) => !isCancelled) })[0]);
   return {
     text: `${text}\nIt does not repeat the run that has failed. For that, use \`schedules retry NAME ${time}\`.`,
   };
@@ -161,11 +161,11 @@ async function retry(...[schedules, [name = '', time], options]: Parameters<Acti
   const scheduledAt = parseTime(time);
   const failed = failedTimes(await schedules.get(name, options));
   const repeated = await schedules.retry(name, { ...options, scheduledAt });
-  const lines = [`requested a retry of ${showName(name)} for ${showTime(repeated)}: ${AFTER_REQUEST}`];
+  const lines = [`requested a retry of ${escapeName(name)} for ${formatTime(repeated)}: ${AFTER_REQUEST}`];
   const others = failed.filter((each) => each.getTime() !== repeated.getTime());
   // One success clears the problem, so nothing else would remind the operator of these.
   if (others.length > 0)
-    lines.push(`These times have failed too. To repeat one, name it afterwards: ${others.map(showTime).join(', ')}`);
+    lines.push(`These times have failed too. To repeat one, name it afterwards: ${others.map(formatTime).join(', ')}`);
   return { text: lines.join('\n'), scheduledAt: repeated.toISOString() };
 }
 
@@ -239,7 +239,7 @@ function hasProblems({ problems }: JobStatus): boolean {
 
 function summarize({ jobs, limit }: Listing, path: string | undefined): string {
   const note = limit === undefined ? '' : ` (${limit})`;
-  if (jobs.length === 0) return path === undefined ? `no jobs${note}` : `no jobs under ${showName(path)}`;
+  if (jobs.length === 0) return path === undefined ? `no jobs${note}` : `no jobs under ${escapeName(path)}`;
   const paused = jobs.filter(({ isPaused }) => isPaused).length;
   const problems = `${jobs.filter(hasProblems).length || 'none'} with problems`;
   return `${countOf(jobs.length, 'job')}, ${problems}${paused > 0 ? `, ${paused} paused` : ''}${note}`;

@@ -3,7 +3,7 @@ import type { Identity } from '@zkl/client-sdk';
 import { showLines } from '../../output/format-value.js';
 import { CommandError, UsageError } from '../../output/explain-error.js';
 import { newToken } from '../../secrets/new-token.js';
-import { noteRepository } from '../../secrets/warn-if-in-git.js';
+import { warnIfInGit } from '../../secrets/warn-if-in-git.js';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
 import type { OptionValues } from '../../framework/option-values.js';
 import { callOptions, type Context } from '../../framework/context.js';
@@ -21,7 +21,7 @@ export const authCommands: readonly CommandSpec[] = [
   {
     name: 'whoami',
     summary: 'show which caller you are authenticated as, and your permissions',
-    teaches:
+    explanation:
       'The server looks up your bearer token or client certificate in its policy. A token takes ' +
       'precedence over a certificate. With neither, you are the caller "anyone". This command ' +
       'needs no permission and no quorum. Each server reads its own policy file: to query a ' +
@@ -33,7 +33,7 @@ export const authCommands: readonly CommandSpec[] = [
     name: 'auth token',
     args: '<caller>',
     summary: 'generate a bearer token, and print its entry for the policy',
-    teaches:
+    explanation:
       'This command does not contact a server. The token has 256 random bits. The policy stores ' +
       'only its SHA-256 hash, so the policy file is not a secret. The token is valid from when ' +
       'the servers load its entry until you remove the entry.',
@@ -97,7 +97,7 @@ async function makeToken(
     { command: 'auth token', caller, hash, line, ...(file === undefined ? { token } : { file }) },
     () => `${where}\nPut this line under "callers:" in the policy:\n  ${line}`,
   );
-  if (file !== undefined) noteRepository(output, file);
+  if (file !== undefined) warnIfInGit(output, file);
 }
 
 async function writeSecret(file: string, token: string): Promise<void> {

@@ -8,11 +8,11 @@ import {
   type CertificateFiles,
   type WriteOptions,
 } from '@zkl/server/certificates';
-import { TLS_FOLDER } from '../../local-cluster/config/cluster-tls.js';
-import { showName } from '../../output/format-value.js';
+import { TLS_DIRECTORY } from '../../local-cluster/config/cluster-tls.js';
+import { escapeName } from '../../output/format-value.js';
 import { UsageError } from '../../output/explain-error.js';
 import { renewClusterCertificate, writeClusterSecrets } from '../../secrets/cluster-secrets.js';
-import { noteRepository } from '../../secrets/warn-if-in-git.js';
+import { warnIfInGit } from '../../secrets/warn-if-in-git.js';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
 import type { OptionValues } from '../../framework/option-values.js';
 import type { Context } from '../../framework/context.js';
@@ -69,7 +69,7 @@ export const certCommands: readonly CommandSpec[] = [
       const files = await writeAuthority(writeOptionsOf(options));
       output.answer({ command: 'cert ca', ...files }, () => wrote(files));
       output.note('keep ca.key secret: it can sign a certificate for any identity, and servers do not need it');
-      noteRepository(output, files.keyFile);
+      warnIfInGit(output, files.keyFile);
     },
   }),
   defineCommand({
@@ -85,7 +85,7 @@ export const certCommands: readonly CommandSpec[] = [
       context.output.answer({ command: 'cert server', ...files, caFile: authority.certFile }, () =>
         wrote(files, authority),
       );
-      noteRepository(context.output, files.keyFile);
+      warnIfInGit(context.output, files.keyFile);
     },
   }),
   defineCommand({
@@ -100,7 +100,7 @@ export const certCommands: readonly CommandSpec[] = [
     name: 'cert cluster',
     args: '[names...]',
     summary: 'create everything that servers need: certificate, peer secret, policy and tokens',
-    teaches:
+    explanation:
       'All servers share one certificate, so list every name that is used to reach any of them. ' +
       "The policy has two callers: ops has full access, and backup may save backups. The CA's " +
       'key is written to a separate directory, which servers do not need. If that directory ' +
@@ -137,7 +137,7 @@ async function client(
     { command: 'cert client', ...files, caFile: authority.certFile, line },
     () => `${wrote(files, authority)}\nadd this line under "callers:" in the policy:\n  ${line}`,
   );
-  noteRepository(context.output, files.keyFile);
+  warnIfInGit(context.output, files.keyFile);
 }
 
 async function cluster(
@@ -145,22 +145,22 @@ async function cluster(
   names: readonly string[],
   options: OptionValues<typeof clusterFlags>,
 ): Promise<void> {
-  const { out: folder = 'secrets', authority = join(folder, '..', 'authority'), days } = options;
+  const { out: directory = 'secrets', authority = join(directory, '..', 'authority'), days } = options;
   const write = options.renew === true ? renewClusterCertificate : writeClusterSecrets;
-  const files = await write({ folder, authorityFolder: authority, names, days });
-  const [certificate] = await describeCertificates(join(folder, 'server.pem'));
+  const files = await write({ folder: directory, authorityFolder: authority, names, days });
+  const [certificate] = await describeCertificates(join(directory, 'server.pem'));
   const facts = { names: certificate!.names, validUntil: certificate!.validUntil.toISOString() };
   const authorityKeyFile = authorityFilesIn(authority).keyFile;
-  output.answer({ command: 'cert cluster', folder: resolve(folder), files, authorityKeyFile, ...facts }, () =>
+  output.answer({ command: 'cert cluster', folder: resolve(directory), files, authorityKeyFile, ...facts }, () =>
     [
-      `wrote into ${resolve(folder)}: ${files.join(', ')}`,
+      `wrote into ${resolve(directory)}: ${files.join(', ')}`,
       `the certificate covers ${facts.names.join(', ')}, and is valid until ${facts.validUntil.slice(0, 10)}`,
     ].join('\n'),
   );
   output.note(
     `keep ${authorityKeyFile} for --renew, and away from the servers: it can sign a certificate for any identity`,
   );
-  noteRepository(output, resolve(folder, 'server.key'), authorityKeyFile);
+  warnIfInGit(output, resolve(directory, 'server.key'), authorityKeyFile);
 }
 
 async function show({ output }: Context, [file = '']: readonly string[]): Promise<void> {
@@ -169,10 +169,10 @@ async function show({ output }: Context, [file = '']: readonly string[]): Promis
     const daysLeft = Math.floor((validUntil.getTime() - Date.now()) / 86_400_000);
     output.answer({ command: 'cert show', ...facts, ...times }, () =>
       [
-        `subject  ${showName(facts.subject)}`,
-        `names    ${facts.names.map(showName).join(', ') || 'none'}`,
+        `subject  ${escapeName(facts.subject)}`,
+        `names    ${facts.names.map(escapeName).join(', ') || 'none'}`,
         `uses     ${facts.uses.join(', ') || 'neither server nor client'}`,
-        `issuer   ${showName(facts.issuer)}`,
+        `issuer   ${escapeName(facts.issuer)}`,
         `valid    ${times.validFrom} to ${times.validUntil} (${daysLeft < 0 ? 'expired' : `days left: ${daysLeft}`})`,
         `sha256   ${facts.fingerprint}`,
       ].join('\n'),
@@ -189,7 +189,7 @@ async function findAuthority(
   options: OptionValues<typeof signedFlags>,
 ): Promise<CertificateFiles> {
   if (typeof options.authority === 'string') return authorityFilesIn(options.authority);
-  const folders = [writeOptionsOf(options).folder, '.', join(await connection.folder(), TLS_FOLDER)];
+  const folders = [writeOptionsOf(options).folder, '.', join(await connection.folder(), TLS_DIRECTORY)];
   const found = folders.map(authorityFilesIn).find(({ keyFile }) => existsSync(keyFile));
   if (found) return found;
   throw new UsageError(

@@ -1,4 +1,4 @@
-import { showName } from '../../output/format-value.js';
+import { escapeName } from '../../output/format-value.js';
 import { CommandError, missingZnodeHint, UsageError } from '../../output/explain-error.js';
 import type { CommandSpec } from '../../framework/command.js';
 import { callOptions, type Context } from '../../framework/context.js';
@@ -10,7 +10,7 @@ export const directoryCommands: readonly CommandSpec[] = [
     name: 'cd',
     args: '[path]',
     summary: 'change the working directory, against which relative paths are resolved',
-    teaches:
+    explanation:
       'Any existing znode can be the working directory, and the prompt shows it. Without a path, ' +
       'cd goes to the root, and `cd -` goes back to the previous directory. Background jobs keep ' +
       'the path that they started with.',
@@ -26,7 +26,7 @@ export const directoryCommands: readonly CommandSpec[] = [
     only: 'shell',
     run: async ({ output, shell }) => {
       const path = shell?.directory.current ?? '/';
-      output.verbatim({ command: 'pwd', path }, () => showName(path));
+      output.verbatim({ command: 'pwd', path }, () => escapeName(path));
     },
   },
 ];
@@ -41,5 +41,5 @@ async function changeDirectory(context: Context, [typed = '/']: readonly string[
     throw new CommandError('NO_NODE', `${path} does not exist`, missingZnodeHint(path));
   directory.previous = directory.current;
   directory.current = path;
-  if (output.json || typed === '-') output.verbatim({ command: 'cd', path }, () => showName(path));
+  if (output.json || typed === '-') output.verbatim({ command: 'cd', path }, () => escapeName(path));
 }

@@ -1,4 +1,4 @@
-import { showName } from '../../output/format-value.js';
+import { escapeName } from '../../output/format-value.js';
 import { UsageError } from '../../output/explain-error.js';
 import type { CommandSpec } from '../../framework/command.js';
 import { integerIn } from '../../framework/arguments/option-parsers.js';
@@ -16,7 +16,7 @@ export const jobCommands: readonly CommandSpec[] = [
       const jobs = shell?.jobs.list() ?? [];
       if (jobs.length === 0 && !output.json) output.answer({}, () => 'no background jobs');
       for (const { id, title } of jobs)
-        output.answer({ command: 'jobs', job: id, title }, () => `${String(id).padStart(3)}  ${showName(title)}`);
+        output.answer({ command: 'jobs', job: id, title }, () => `${String(id).padStart(3)}  ${escapeName(title)}`);
     },
   },
   {
@@ -30,7 +30,9 @@ export const jobCommands: readonly CommandSpec[] = [
       const stopped = (await shell?.jobs.stop(id)) ?? [];
       if (id !== undefined && stopped.length === 0) throw new UsageError(`there is no job ${id}`, 'See `jobs`.');
       output.answer({ command: 'stop', stopped: stopped.map((job) => job.id) }, () =>
-        stopped.length === 0 ? 'no background jobs' : stopped.map((job) => `stopped ${showName(job.title)}`).join('\n'),
+        stopped.length === 0
+          ? 'no background jobs'
+          : stopped.map((job) => `stopped ${escapeName(job.title)}`).join('\n'),
       );
     },
   },

@@ -22,7 +22,7 @@ export const programCommands: readonly CommandSpec[] = [
     name: 'completion',
     args: '<shell>',
     summary: 'print the script for tab completion in bash, zsh or fish',
-    teaches:
+    explanation:
       'It completes commands, options, local files and znode paths. For bash, add ' +
       '`eval "$(zkl completion bash)"` to ~/.bashrc. For zsh, add `eval "$(zkl completion zsh)"` to ' +
       '~/.zshrc, after compinit. For fish, add `zkl completion fish | source` to ' +

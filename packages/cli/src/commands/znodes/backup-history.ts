@@ -1,7 +1,7 @@
 import type { ChangeVisitor, Moment } from '@zkl/server/backup';
 import { formatZxid, hexZxid } from '../../base/format-zxid.js';
 import type { Context } from '../../framework/context.js';
-import { jsonValue, showName, showValue } from '../../output/format-value.js';
+import { jsonValue, escapeName, formatValue } from '../../output/format-value.js';
 import { countOf } from '../../output/stat.js';
 import { isBelow, toAbsolute, toRelative } from '../../transfer/entry.js';
 import { type GivenMoment, parseMoment, requireNotAfter, toBigint } from '../../transfer/past-point-options.js';
@@ -146,9 +146,9 @@ export function showChange(
     () =>
       [
         style.quiet(`${formatZxid(at)}  ${time}${client}`),
-        showName(caller) || '-',
-        `${change} ${showName(path)}`,
-        ...(value ? [style.value(showValue(data))] : []),
+        escapeName(caller) || '-',
+        `${change} ${escapeName(path)}`,
+        ...(value ? [style.value(formatValue(data))] : []),
       ].join('  '),
   );
 }

@@ -3,7 +3,7 @@ import { type CommandSpec, defineCommand, type OptionSpec } from '../../framewor
 import type { OptionValues } from '../../framework/option-values.js';
 import { callOptions, type Context } from '../../framework/context.js';
 import { resolvePath } from '../../framework/arguments/znode-paths.js';
-import { showName } from '../../output/format-value.js';
+import { escapeName } from '../../output/format-value.js';
 import { UsageError } from '../../output/explain-error.js';
 import { countOf } from '../../output/stat.js';
 import { isBelow, nameOf, toAbsolute } from '../../transfer/entry.js';
@@ -31,7 +31,7 @@ export const copyCommands: readonly CommandSpec[] = [
     args: '<from> <to>',
     argTypes: ['znode', 'znode'],
     summary: 'copy a znode and its descendants',
-    teaches:
+    explanation:
       'The second path is that of the copy itself, and its missing parents are created. The ' +
       'source is read at one zxid. Counters for sequential names are copied. Ephemeral znodes and quotas are left out. Up to 1,024 new znodes ' +
       'and 4 MiB are one transaction. A larger copy says that it is not atomic, and can be ' +
@@ -46,7 +46,7 @@ export const copyCommands: readonly CommandSpec[] = [
     args: '<from> <to>',
     argTypes: ['unresolvedZnode', 'znode'],
     summary: 'move a znode and its descendants',
-    teaches:
+    explanation:
       'It copies the subtree, and deletes each original only if that is unchanged since it was ' +
       'copied, so a concurrent write is never lost. Up to 256 znodes and 4 MiB are one ' +
       'transaction. The znodes start again at version 0, and watches see creations and ' +
@@ -97,7 +97,7 @@ async function copy(
       return [...source.notes, ...rewinds.finish(options)];
     },
     summary: () =>
-      `${style.good(isMove ? 'moved' : 'copied')} ${countOf(source.count, 'znode')} from ${showName(from)} to ${showName(to)}`,
+      `${style.good(isMove ? 'moved' : 'copied')} ${countOf(source.count, 'znode')} from ${escapeName(from)} to ${escapeName(to)}`,
     resumeHint: isMove ? `${RESUME_HINT} If ${from} no longer exists, the move is complete.` : RESUME_HINT,
     changedHint: (isPartial) =>
       isPartial

@@ -1,5 +1,5 @@
 import { type Client, type ConditionalWriteOptions, isZklError } from '@zkl/client-sdk';
-import { showName } from '../../output/format-value.js';
+import { escapeName } from '../../output/format-value.js';
 import { UsageError } from '../../output/explain-error.js';
 import { countOf } from '../../output/stat.js';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
@@ -30,7 +30,7 @@ export const deleteCommands: readonly CommandSpec[] = [
     name: 'delete',
     args: '<path>',
     summary: 'delete a znode, or a whole subtree',
-    teaches:
+    explanation:
       'A znode that has children can be deleted only with -R. The whole subtree is then deleted ' +
       'atomically at one zxid, so readers never see a partly deleted subtree. That includes the ' +
       'ephemeral znodes of other clients, so it refuses a subtree in which a lock is held.',
@@ -44,7 +44,7 @@ export const deleteCommands: readonly CommandSpec[] = [
     name: 'rm',
     args: '<paths...>',
     summary: 'delete znodes or subtrees: all of them, or none',
-    teaches:
+    explanation:
       'Like `delete`, but it takes several paths, which it deletes in one transaction. It refuses ' +
       'the root, and a path that ends in `.` or `..`, even with -f. There are no wildcards.',
     examples: ['rm /app/config', 'rm -r /app', 'rm -rf /cache /queue'],
@@ -75,7 +75,7 @@ async function remove(context: Context, command: string, typed: readonly string[
       await answer(context, { ...attribution(result), elapsedMs }, object, () =>
         result.counts.map(
           (count, index) =>
-            `${output.style.good('deleted')} ${showName(paths[index] ?? '')}${count === 1 ? '' : `: ${countOf(count, 'znode')}`}`,
+            `${output.style.good('deleted')} ${escapeName(paths[index] ?? '')}${count === 1 ? '' : `: ${countOf(count, 'znode')}`}`,
         ),
       );
       if (!output.json) for (const warning of warnings) output.note(output.style.warn(warning));

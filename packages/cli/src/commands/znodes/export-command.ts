@@ -3,7 +3,7 @@ import { replaceFile } from '../../base/replace-file.js';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
 import type { OptionValues } from '../../framework/option-values.js';
 import { answer, type Context } from '../../framework/context.js';
-import { showName } from '../../output/format-value.js';
+import { escapeName } from '../../output/format-value.js';
 import { CommandError } from '../../output/explain-error.js';
 import type { JsonObject } from '../../output/output.js';
 import { countOf } from '../../output/stat.js';
@@ -13,7 +13,7 @@ import { pathInBackup, readBackupSubtree } from '../../transfer/read-backup.js';
 import { requirePath, Source } from '../../transfer/read-source.js';
 import { Examples, inChunks, printAll, showNotes } from '../../transfer/report.js';
 import { exportText } from '../../transfer/write-export.js';
-import { limitGarbage } from './limit-heap-growth.js';
+import { limitHeapGrowth } from './limit-heap-growth.js';
 
 const exportOptions = [
   { flags: '--at <zxid|time>', summary: 'export the state at this zxid or time' },
@@ -38,7 +38,7 @@ export const exportCommand: CommandSpec = defineCommand({
   args: '<path>',
   argTypes: ['znode'],
   summary: 'write a subtree as JSON, as it was at one zxid',
-  teaches:
+  explanation:
     'The export is consistent even while other clients write. It has one line per znode, sorted by ' +
     'path, so that it can be kept in git. Binary values are stored as base64. Containers, TTLs ' +
     'and the counters of queues are included. Ephemeral znodes, quotas and ZooKeeper ACLs are ' +
@@ -66,7 +66,7 @@ async function exportSubtree(context: Context, path: string, options: Options): 
   const file = options.toFile === '-' ? undefined : options.toFile;
   const { output, signal } = context;
   const beganMs = performance.now();
-  using _limit = limitGarbage();
+  using _limit = limitHeapGrowth();
   using source = await readSource(context, path, options);
   if (options.allCounters !== true) source.omittedSequences = new Examples();
   const { zxid: exportedAt } = source.snapshot;
@@ -89,13 +89,13 @@ async function exportSubtree(context: Context, path: string, options: Options): 
   if (file === undefined) await printAll(output, exportText(source, output.json ? result : undefined), signal);
   else await saveExport(file, inChunks(exportText(source)), signal);
   showNotes(output, notes());
-  const what = `exported ${countOf(source.count, 'znode')} of ${showName(path)}`;
+  const what = `exported ${countOf(source.count, 'znode')} of ${escapeName(path)}`;
   if (file === undefined) return output.note(output.style.quiet(`${what} at zxid ${formatZxid(exportedAt)}`));
   // `answer` would ask the cluster for its leader.
   if (options.from !== undefined)
-    return output.answer(result(), () => `${what} at zxid ${formatZxid(exportedAt)} to ${showName(file)}`);
+    return output.answer(result(), () => `${what} at zxid ${formatZxid(exportedAt)} to ${escapeName(file)}`);
   const facts = { zxid: exportedAt, elapsedMs: performance.now() - beganMs };
-  await answer(context, facts, result(), () => [`${what} to ${showName(file)}`]);
+  await answer(context, facts, result(), () => [`${what} to ${escapeName(file)}`]);
 }
 
 /**

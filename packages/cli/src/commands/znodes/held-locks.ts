@@ -1,6 +1,6 @@
 import { findHeldLock } from '@zkl/client-sdk/inspect';
 import { callOptions, type Context } from '../../framework/context.js';
-import { showName } from '../../output/format-value.js';
+import { escapeName } from '../../output/format-value.js';
 import { countOf } from '../../output/stat.js';
 import { refused } from '../../transfer/errors.js';
 
@@ -16,11 +16,11 @@ export async function requireNoHeldLock(context: Context, paths: readonly string
     const [state, who] = lock.holderCount > 0 ? ['is held', 'holder'] : ['has a waiter', 'waiter'];
     throw refused(
       'LOCK_HELD',
-      `the lock ${showName(lock.path)} ${state}, and could get a second holder`,
+      `the lock ${escapeName(lock.path)} ${state}, and could get a second holder`,
       `Stop its ${who}, or end its session: see \`locks\` and \`sessions end\`. To remove the lock anyway, add --break-locks.`,
     );
   }
   if (ephemerals[0] === undefined) return [];
   const count = countOf(ephemerals.length, 'ephemeral znode');
-  return [`warning: this included at least ${count} of a live session, such as ${showName(ephemerals[0])}.`];
+  return [`warning: this included at least ${count} of a live session, such as ${escapeName(ephemerals[0])}.`];
 }

@@ -1,5 +1,5 @@
 import type { ZnodeVersion } from '@zkl/client-sdk';
-import { jsonValue, showName, showValue } from '../../output/format-value.js';
+import { jsonValue, escapeName, formatValue } from '../../output/format-value.js';
 import { UsageError } from '../../output/explain-error.js';
 import { jsonStat } from '../../output/stat.js';
 import { formatZxid, hexZxid } from '../../base/format-zxid.js';
@@ -35,7 +35,7 @@ export const historyCommand: CommandSpec = defineCommand({
   args: '[path]',
   summary:
     'show earlier values of a znode, and who wrote them; with a number instead of a path, show recent shell commands',
-  teaches:
+  explanation:
     'Versions are listed newest first, each with its zxid and its caller. The caller is - if the ' +
     'write had no name in the policy, or if you lack the right observe. Servers keep the last ' +
     '100,000 changes of the whole tree, up to 64 MiB, in memory only, and the last line shows how ' +
@@ -87,7 +87,7 @@ async function showVersions(
     );
   const end = { versions: versions.length, more, rememberedAfter: hexZxid(rememberedAfter), zxid: hexZxid(found.zxid) };
   output.answer({ command: 'history', path, ...end }, () => {
-    const none = versions.length === 0 ? `no versions found for ${showName(path)}; ` : '';
+    const none = versions.length === 0 ? `no versions found for ${escapeName(path)}; ` : '';
     const older = more ? 'older versions exist: see --limit; ' : '';
     const since = rememberedAfter === 0n ? 'every change' : `every change after zxid ${formatZxid(rememberedAfter)}`;
     return output.style.quiet(`${none}${older}the change history has ${since}`);
@@ -110,10 +110,10 @@ function formatVersion(
   hideValues: boolean,
 ): string {
   const when = zxid === undefined ? 'earlier' : formatZxid(zxid);
-  if (stat === undefined) return `${style.quiet(when)}  ${showName(caller)}  ${style.bad('deleted')}`;
+  if (stat === undefined) return `${style.quiet(when)}  ${escapeName(caller)}  ${style.bad('deleted')}`;
   const time = stat.mtime === 0 ? '' : `${new Date(stat.mtime).toISOString()}  `;
-  const value = hideValues ? '' : `  ${style.value(showValue(data))}`;
-  return `${style.quiet(`${when}  ${time}`)}${showName(caller)}  ${style.quiet(`version ${stat.version}`)}${value}`;
+  const value = hideValues ? '' : `  ${style.value(formatValue(data))}`;
+  return `${style.quiet(`${when}  ${time}`)}${escapeName(caller)}  ${style.quiet(`version ${stat.version}`)}${value}`;
 }
 
 function jsonVersion({ zxid, stat, data, caller }: ZnodeVersion, hideValues: boolean) {
@@ -131,6 +131,6 @@ async function showLines({ output, shell }: Context, count: string): Promise<voi
   const first = Math.max(0, lines.length - wanted);
   for (const [index, line] of lines.slice(first).entries()) {
     const number = first + index + 1;
-    output.answer({ command: 'history', number, line }, () => `${String(number).padStart(5)}  ${showName(line)}`);
+    output.answer({ command: 'history', number, line }, () => `${String(number).padStart(5)}  ${escapeName(line)}`);
   }
 }

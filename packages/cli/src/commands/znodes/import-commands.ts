@@ -4,7 +4,7 @@ import { type CommandSpec, defineCommand, type OptionSpec } from '../../framewor
 import type { OptionValues } from '../../framework/option-values.js';
 import { callOptions, type Context } from '../../framework/context.js';
 import { glob } from '../../framework/arguments/option-parsers.js';
-import { showName } from '../../output/format-value.js';
+import { escapeName } from '../../output/format-value.js';
 import { CommandError, UsageError } from '../../output/explain-error.js';
 import type { JsonObject } from '../../output/output.js';
 import { loadSyntaxCheck } from '../../transfer/check-syntax.js';
@@ -48,7 +48,7 @@ export const importCommands: readonly CommandSpec[] = [
     args: '<path>',
     argTypes: ['znode'],
     summary: 'create and update the znodes of an export, which is read from standard input',
-    teaches:
+    explanation:
       'The whole input is checked first, so an invalid file changes nothing. Only znodes that ' +
       'differ are written. Up to 512 changes and 4 MiB are one transaction. A larger import ' +
       'says that it is not atomic, and can be repeated if it stops.',
@@ -62,7 +62,7 @@ export const importCommands: readonly CommandSpec[] = [
     args: '<directory> <path>',
     argTypes: ['directory', 'znode'],
     summary: 'make a subtree match a directory of files',
-    teaches:
+    explanation:
       'Each file becomes a znode with the same bytes, and each directory a parent, whose own data ' +
       'can be in a file named .value. Hidden files and editor backups are skipped. Only znodes ' +
       'that differ are written, and only if no other client has changed them since the ' +
@@ -87,7 +87,7 @@ async function importExport(
   }
   const valueBytesMax = await prepare(context, root);
   const name = file ?? 'standard input';
-  const onProgress = progress(context.output, (count) => `checked ${count} znodes of ${showName(name)}`);
+  const onProgress = progress(context.output, (count) => `checked ${count} znodes of ${escapeName(name)}`);
   const input = addAbortSignal(context.signal, file === undefined ? process.stdin : createReadStream(file));
   using source = await readExport(chunksOf(input, name), { name, root, valueBytesMax, onProgress });
   const result = { command: 'import', path: root };

@@ -15,7 +15,7 @@ const KNOWN_V8 = /^1[1-4]\./;
  * @param oldGrowthPercent - How much the old generation may grow between full collections. V8
  *   allows up to 300.
  */
-export function limitGarbage(oldGrowthPercent = 40): Disposable | undefined {
+export function limitHeapGrowth(oldGrowthPercent = 40): Disposable | undefined {
   if (!KNOWN_V8.test(process.versions.v8)) return undefined;
   let isLimited = false;
   const setLimited = (isWanted: boolean): void => {

@@ -1,6 +1,6 @@
 import { type Child, isZklError } from '@zkl/client-sdk';
-import { showName } from '../../output/format-value.js';
-import type { Facts } from '../../output/result-metadata.js';
+import { escapeName } from '../../output/format-value.js';
+import type { ResultMetadata } from '../../output/result-metadata.js';
 import type { JsonObject } from '../../output/output.js';
 import { countOf, jsonStat, listStat } from '../../output/stat.js';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
@@ -22,7 +22,7 @@ export const listCommand: CommandSpec = defineCommand({
   name: 'ls',
   args: '[path]',
   summary: 'list the children of a znode, or all its descendants',
-  teaches:
+  explanation:
     'Children are fetched in pages, sorted by name, and each page is a consistent view. The ' +
     'default path is the working directory, or the root outside the shell. With -R each znode is listed separately, so the result is not ' +
     'an atomic snapshot. For that, use a transaction or a watch from a zxid.',
@@ -74,7 +74,7 @@ async function listSubtree(context: Context, path: string, options: Options): Pr
 /**
  * Prints the count after the names, except into a pipe, where scripts treat every line as a name.
  */
-async function summarize(context: Context, facts: Facts, object: JsonObject, count: string): Promise<void> {
+async function summarize(context: Context, facts: ResultMetadata, object: JsonObject, count: string): Promise<void> {
   const { output } = context;
   if (output.json || output.isTerminal) await answer(context, facts, object, () => [output.style.quiet(count)]);
 }
@@ -96,6 +96,6 @@ async function* descendants(walk: OrderedWalk, path: string): AsyncGenerator<Chi
 function showChild({ output }: Context, { name, path, stat }: Child, label: string): void {
   output.answer({ name, path, stat: stat && jsonStat(stat) }, () => {
     const details = stat ? `  ${listStat(stat)}` : '';
-    return `${output.style.value(showName(label))}${output.style.quiet(details)}`;
+    return `${output.style.value(escapeName(label))}${output.style.quiet(details)}`;
   });
 }

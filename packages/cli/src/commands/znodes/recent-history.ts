@@ -12,7 +12,7 @@ import { lastChangesOf, showLastChanges } from '../../undo/changes/show-last-cha
 import { partialNote, reaches } from '../../undo/restore-point.js';
 import { RecentChanges } from '../../undo/changes/recent-changes.js';
 import { type ChangeListOptions, showChange } from './backup-history.js';
-import { limitGarbage } from './limit-heap-growth.js';
+import { limitHeapGrowth } from './limit-heap-growth.js';
 
 const LIMIT_DEFAULT = 100;
 
@@ -27,7 +27,7 @@ export async function showRecentChanges(
   requirePath(path);
   const since = options.since === undefined ? undefined : parseMoment('--since', options.since);
   await requirePast(context, path, since);
-  using _limit = limitGarbage();
+  using _limit = limitHeapGrowth();
   using present = await readSubtree(context, path, { withAttributes: true });
   const recent = await RecentChanges.read(context, present, (each) => since !== undefined && reaches(each, since));
   const { listing } = recent;

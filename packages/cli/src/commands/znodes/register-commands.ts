@@ -1,12 +1,12 @@
 import type { ReadOptions } from '@zkl/client-sdk';
-import { jsonValue, showValue } from '../../output/format-value.js';
+import { jsonValue, formatValue } from '../../output/format-value.js';
 import { UsageError } from '../../output/explain-error.js';
 import { hexZxid, formatZxid } from '../../base/format-zxid.js';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
 import type { OptionValues } from '../../framework/option-values.js';
 import { answer, callOptions, timed } from '../../framework/context.js';
 import * as parsers from '../../framework/arguments/option-parsers.js';
-import type { Facts } from '../../output/result-metadata.js';
+import type { ResultMetadata } from '../../output/result-metadata.js';
 
 /** The options of every command that reads. */
 export const readOptions = [
@@ -33,7 +33,7 @@ export const registerCommands: readonly CommandSpec[] = [
     name: 'write',
     args: '<value...>',
     summary: 'set the register, a single value that the whole cluster replicates',
-    teaches:
+    explanation:
       'The leader assigns the next zxid to the write and proposes it to the followers. Each ' +
       'follower syncs it to disk and acknowledges it. Once a majority has done so, the write is ' +
       'committed and you get the response. From then on it survives the failure of any minority ' +
@@ -47,7 +47,7 @@ export const registerCommands: readonly CommandSpec[] = [
       const { result, elapsedMs } = await timed(() => client.register.write(value, { ...callOptions(context) }));
       const facts = { ...attribution(result), version: result.version, elapsedMs };
       await answer(context, facts, { command: 'write', value }, () => [
-        `${context.output.style.good('written')} ${showValue(Buffer.from(value))}`,
+        `${context.output.style.good('written')} ${formatValue(Buffer.from(value))}`,
       ]);
     },
   },
@@ -55,7 +55,7 @@ export const registerCommands: readonly CommandSpec[] = [
     name: 'guess',
     args: '<value...>',
     summary: 'check whether the register has this value',
-    teaches:
+    explanation:
       'A guess goes through the leader and the log like a write. It therefore has its own zxid ' +
       'and an exact position among the writes, and every server computes the same result at ' +
       'that position. It changes only the counters of guesses and hits.',
@@ -69,9 +69,9 @@ export const registerCommands: readonly CommandSpec[] = [
       const facts = { ...attribution(result), version, elapsedMs };
       await answer(context, facts, { command: 'guess', value, matched }, () => {
         const { style } = context.output;
-        if (matched) return [`${style.good('hit')}: the value is ${showValue(Buffer.from(value))}`];
+        if (matched) return [`${style.good('hit')}: the value is ${formatValue(Buffer.from(value))}`];
         return [
-          `${style.warn('miss')}: the value is not ${showValue(Buffer.from(value))}${version === 0 ? ' (nothing was written yet)' : ''}`,
+          `${style.warn('miss')}: the value is not ${formatValue(Buffer.from(value))}${version === 0 ? ' (nothing was written yet)' : ''}`,
         ];
       });
     },
@@ -79,7 +79,7 @@ export const registerCommands: readonly CommandSpec[] = [
   defineCommand({
     name: 'read',
     summary: 'show the value of the register',
-    teaches:
+    explanation:
       'A linearizable read (the default) sees every write that was acknowledged before the read ' +
       'started: the server asks the leader for the latest commit, and the leader confirms with ' +
       'a majority that it is still the leader. With --consistency local the server responds ' +
@@ -102,7 +102,7 @@ export const registerCommands: readonly CommandSpec[] = [
       await answer(context, facts, object, () => [
         version === 0
           ? context.output.style.quiet('nothing was written yet')
-          : context.output.style.value(showValue(value)),
+          : context.output.style.value(formatValue(value)),
         `${version === 0 ? '' : `written at zxid ${formatZxid(mzxid)} · `}guesses ${guesses}, hits ${hits}`,
       ]);
     },
@@ -114,7 +114,7 @@ export function attribution(result: {
   readonly zxid: bigint;
   readonly serverId?: number;
   readonly leaderId?: number;
-}): Pick<Facts, 'zxid' | 'server' | 'leader'> {
+}): Pick<ResultMetadata, 'zxid' | 'server' | 'leader'> {
   return { zxid: result.zxid, server: result.serverId, leader: result.leaderId };
 }
 

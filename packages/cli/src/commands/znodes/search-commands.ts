@@ -4,9 +4,9 @@ import type { OptionValues } from '../../framework/option-values.js';
 import { answer, callOptions, type Context } from '../../framework/context.js';
 import { byteSize, duration, integerIn, glob } from '../../framework/arguments/option-parsers.js';
 import { readOptions, toReadOptions } from './register-commands.js';
-import { jsonText, showName } from '../../output/format-value.js';
+import { jsonText, escapeName } from '../../output/format-value.js';
 import { UsageError } from '../../output/explain-error.js';
-import type { Facts } from '../../output/result-metadata.js';
+import type { ResultMetadata } from '../../output/result-metadata.js';
 import { countOf, jsonStat, listStat } from '../../output/stat.js';
 import { forEachItem, isBelow, nameOf, toAbsolute } from '../../transfer/entry.js';
 import { printAll, progress } from '../../transfer/report.js';
@@ -56,7 +56,7 @@ export const searchCommands: readonly CommandSpec[] = [
     args: '[path]',
     argTypes: ['znode'],
     summary: 'show which subtrees use the most memory',
-    teaches:
+    explanation:
       `Memory is estimated as the servers do for MEMORY_FULL: names, data, and ${ZNODE_BYTES} bytes per ` +
       'znode. Each line includes all descendants. It lists every znode, but transfers no data.',
     examples: ['du', 'du /app --depth 2 --top 50'],
@@ -68,7 +68,7 @@ export const searchCommands: readonly CommandSpec[] = [
     args: '[path]',
     argTypes: ['znode'],
     summary: 'list the znodes of a subtree by name, data, size or age',
-    teaches:
+    explanation:
       'A znode is listed if it meets all conditions. The paths are sorted, one per line. The ' +
       'result is not a snapshot: znodes that are created or deleted meanwhile may be missed.',
     examples: ['find /app --name "*.json"', 'find / --larger-than 100k --stat', 'find /jobs --older-than 30d'],
@@ -83,7 +83,7 @@ async function visitAll(
   root: string,
   options: OptionValues<typeof readOptions>,
   { withData, onZnode }: Pick<WalkOptions, 'withData' | 'onZnode'>,
-): Promise<Facts> {
+): Promise<ResultMetadata> {
   const beganMs = performance.now();
   const client = await context.connection.client();
   const read = { ...toReadOptions(options), ...callOptions(context) };
@@ -141,7 +141,7 @@ async function showUsage(context: Context, root: string, options: OptionValues<t
   if (!output.json) output.raw(`${output.style.quiet(line('memory', 'data', 'znodes', 'path'))}\n`);
   for (const row of rows) {
     const path = toAbsolute(root, row.path);
-    const cells = [formatBytes(row.memoryBytes), formatBytes(row.dataBytes), String(row.znodes), showName(path)];
+    const cells = [formatBytes(row.memoryBytes), formatBytes(row.dataBytes), String(row.znodes), escapeName(path)];
     output.verbatim({ ...row, path }, () => line(...cells));
   }
   const more = count - rows.length;
@@ -191,7 +191,7 @@ async function find(context: Context, root: string, options: OptionValues<typeof
   function* lines(): Generator<string> {
     for (const { path, stat } of found) {
       if (output.json) yield `${jsonText({ ok: true, path, stat: stat && jsonStat(stat) })}\n`;
-      else yield `${output.style.value(showName(path))}${stat ? output.style.quiet(`  ${listStat(stat)}`) : ''}\n`;
+      else yield `${output.style.value(escapeName(path))}${stat ? output.style.quiet(`  ${listStat(stat)}`) : ''}\n`;
     }
   }
   await printAll(output, lines(), context.signal);

@@ -1,6 +1,6 @@
 import type { Quota } from '@zkl/client-sdk';
 import { UsageError } from '../../output/explain-error.js';
-import { showName } from '../../output/format-value.js';
+import { escapeName } from '../../output/format-value.js';
 import { countOf } from '../../output/stat.js';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
 import { answer, callOptions, timed } from '../../framework/context.js';
@@ -38,7 +38,7 @@ export const subtreeCommands: readonly CommandSpec[] = [
     name: 'count',
     args: '<path>',
     summary: 'count the descendants of a znode',
-    teaches: 'The znode itself is not counted. The server counts atomically, and does not send the ' + 'names.',
+    explanation: 'The znode itself is not counted. The server counts atomically, and does not send the ' + 'names.',
     examples: ['count /app', 'count / --consistency local'],
     argTypes: ['znode'],
     options: readOptions,
@@ -48,7 +48,7 @@ export const subtreeCommands: readonly CommandSpec[] = [
       const { result, elapsedMs } = await timed(() => client.count(path, { ...read, ...callOptions(context) }));
       const facts = { ...attribution(result), consistency: read.consistency, elapsedMs };
       await answer(context, facts, { command: 'count', path, count: result.count }, () => [
-        `${context.output.style.value(String(result.count))} ${result.count === 1 ? 'znode' : 'znodes'} below ${showName(path)}`,
+        `${context.output.style.value(String(result.count))} ${result.count === 1 ? 'znode' : 'znodes'} below ${escapeName(path)}`,
       ]);
     },
   }),
@@ -56,7 +56,7 @@ export const subtreeCommands: readonly CommandSpec[] = [
     name: 'quota',
     args: '<path>',
     summary: 'show the quota and usage of a subtree',
-    teaches:
+    explanation:
       'A quota limits the number of znodes in a subtree and the total size of their data, ' +
       'including the root of the subtree. The state machine enforces hard limits: a write that ' +
       'would exceed one is rejected with QUOTA_EXCEEDED, at the same zxid on every server. A ' +
@@ -96,7 +96,7 @@ export const subtreeCommands: readonly CommandSpec[] = [
       const { result, elapsedMs } = await timed(() => client.setQuota(path, quota, { ...callOptions(context) }));
       const object = { command: 'quota set', path, quota: { ...quota } };
       await answer(context, { ...attribution(result), elapsedMs }, object, () => [
-        `${context.output.style.good('set')} the quota of ${showName(path)}`,
+        `${context.output.style.good('set')} the quota of ${escapeName(path)}`,
       ]);
     },
   }),
@@ -111,7 +111,7 @@ export const subtreeCommands: readonly CommandSpec[] = [
       const client = await context.connection.client();
       const { result, elapsedMs } = await timed(() => client.setQuota(path, null, { ...callOptions(context) }));
       await answer(context, { ...attribution(result), elapsedMs }, { command: 'quota remove', path }, () => [
-        `${context.output.style.good('removed')} the quota of ${showName(path)}`,
+        `${context.output.style.good('removed')} the quota of ${escapeName(path)}`,
       ]);
     },
   },

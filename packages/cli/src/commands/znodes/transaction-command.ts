@@ -1,9 +1,9 @@
 import { addAbortSignal } from 'node:stream';
 import type { StepResult, TransactionResult } from '@zkl/client-sdk';
 import { requireText, textLines } from '../../input/text-lines.js';
-import { showName, showValue, jsonValue } from '../../output/format-value.js';
+import { escapeName, formatValue, jsonValue } from '../../output/format-value.js';
 import { EXIT_FAILED, UsageError } from '../../output/explain-error.js';
-import { jsonFacts } from '../../output/result-metadata.js';
+import { jsonMetadata } from '../../output/result-metadata.js';
 import type { JsonObject } from '../../output/output.js';
 import { briefStat, countOf, jsonStat } from '../../output/stat.js';
 import type { Style } from '../../output/style.js';
@@ -29,7 +29,7 @@ export const transactionCommand: CommandSpec = defineCommand({
   name: 'txn',
   args: '[statement...]',
   summary: 'apply several writes atomically, at one zxid',
-  teaches:
+  explanation:
     'A transaction starts with optional comparisons. If all of them are true, the steps that ' +
     'follow run; otherwise the steps after `else` run, and without `else` the transaction fails ' +
     'with BAD_VERSION. If a step fails (for example a check, or creating a znode that exists), ' +
@@ -98,7 +98,7 @@ async function show(
   const ofBranch = hasBranches ? ` of the branch \`${branch}\`` : '';
   const lines = (style: Style): string[] =>
     results.map(
-      (step, index) => `  ${style.quiet(`${showName(steps[index]?.text ?? '')} ->`)} ${showStep(step, style)}`,
+      (step, index) => `  ${style.quiet(`${escapeName(steps[index]?.text ?? '')} ->`)} ${showStep(step, style)}`,
     );
   if (committed) {
     const headline = `${output.style.good('done')}: ${countOf(results.length, 'step')}${ofBranch}`;
@@ -114,7 +114,7 @@ async function show(
     outcome: 'rejected',
     path: failed?.path,
   };
-  output.error({ ...object, error, ...jsonFacts(facts) }, () => {
+  output.error({ ...object, error, ...jsonMetadata(facts) }, () => {
     const { style } = output;
     return [
       `${style.bad(code)}  ${hasNoBranch ? 'a comparison was false, and there is no `else`' : `a step${ofBranch} failed`}`,
@@ -131,13 +131,13 @@ async function show(
 function showStep(step: StepResult, style: Style): string {
   switch (step.kind) {
     case 'created':
-      return `${style.good(step.created ? 'created' : 'already exists')} ${showName(step.path)}`;
+      return `${style.good(step.created ? 'created' : 'already exists')} ${escapeName(step.path)}`;
     case 'set':
       return `${style.good('set')} to version ${step.stat.version}`;
     case 'deleted':
       return `${style.good('deleted')} ${countOf(step.deleted, 'znode')}`;
     case 'got':
-      return `${style.value(showValue(step.data))} ${briefStat(step.stat)}`;
+      return `${style.value(formatValue(step.data))} ${briefStat(step.stat)}`;
     case 'existed':
       return step.stat ? `exists, version ${step.stat.version}` : 'does not exist';
     case 'ok':

@@ -1,5 +1,5 @@
 import { type Child, type ChildrenPage, isZklError } from '@zkl/client-sdk';
-import { showName } from '../../output/format-value.js';
+import { escapeName } from '../../output/format-value.js';
 import type { Output } from '../../output/output.js';
 import { countOf, jsonStat } from '../../output/stat.js';
 import { type CommandSpec, defineCommand } from '../../framework/command.js';
@@ -12,11 +12,11 @@ const LIMIT_DEFAULT = 1_000;
 const PAGE_SIZE_MAX = 1_000;
 
 /** `tree`: draws a subtree. */
-export const treeViewCommand: CommandSpec = defineCommand({
+export const treeCommand: CommandSpec = defineCommand({
   name: 'tree',
   args: '[path]',
   summary: 'draw a znode and its descendants as a tree',
-  teaches:
+  explanation:
     'The default path is the working directory, or the root outside the shell. Where --depth or ' +
     '--limit leaves znodes out, the tree says so. Each znode is listed separately, so the result ' +
     'is not an atomic snapshot. For a complete list that a script can read, use `ls -R`.',
@@ -80,7 +80,7 @@ async function drawChildren(walk: Walk, path: string, indent: string, depth: num
   let page: ChildrenPage | undefined;
   let drawn = 0;
   for await (page of listings.pages(path, depth < walk.depthMax)) {
-    if (depth === 1 && drawn === 0) drawLine(output, output.style.value(showName(path)));
+    if (depth === 1 && drawn === 0) drawLine(output, output.style.value(escapeName(path)));
     for (const child of page.children) {
       if (walk.shown === walk.limit) {
         walk.isTruncated = true;
@@ -102,7 +102,7 @@ async function drawChild(walk: Walk, child: Child, indent: string, depth: number
   walk.shown += 1;
   output.verbatim({ name, path, depth, stat: stat && jsonStat(stat) }, () => {
     const remark = isFolded ? countOf(children, 'child', 'children') : stat?.ephemeralOwner ? 'ephemeral' : '';
-    const label = output.style.value(showName(name)) + (remark && output.style.quiet(`  (${remark})`));
+    const label = output.style.value(escapeName(name)) + (remark && output.style.quiet(`  (${remark})`));
     return `${indent}${isLast ? '└── ' : '├── '}${label}`;
   });
   if (children === 0 || isFolded) return;

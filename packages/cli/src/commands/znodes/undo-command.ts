@@ -1,7 +1,7 @@
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
 import { integerIn } from '../../framework/arguments/option-parsers.js';
 import { dropAcls } from '../../transfer/transfer-options.js';
-import { limitGarbage } from './limit-heap-growth.js';
+import { limitHeapGrowth } from './limit-heap-growth.js';
 
 const undoOptions = [
   {
@@ -34,7 +34,7 @@ export const undoCommand: CommandSpec = defineCommand({
   args: '<path>',
   argTypes: ['znode'],
   summary: 'take back the changes of a subtree that you choose, or all since a zxid or time',
-  teaches:
+  explanation:
     'On a terminal, it lists the last changes, asks which to take back, shows the differences and asks ' +
     'again. Elsewhere it requires --at. With --at alone it fails if the subtree changes meanwhile. ' +
     'It prints the command that undoes it. Locks, fencing tokens, what lock holders have written ' +
@@ -49,7 +49,7 @@ export const undoCommand: CommandSpec = defineCommand({
   isWrite: true,
   options: undoOptions,
   run: async (context, [path = ''], options) => {
-    using _limit = limitGarbage(20);
+    using _limit = limitHeapGrowth(20);
     return await (await import('../../undo/run-undo.js')).runUndo(context, path, options);
   },
 });

@@ -2,12 +2,12 @@ import { PassThrough } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Watch } from '@zkl/client-sdk';
 import { expect, test, vi } from 'vitest';
-import { DueChanges } from './watch-batcher.js';
+import { WatchBatcher } from './watch-batcher.js';
 
 /** A watch with a change that has arrived since the last run was taken. */
 async function withChange() {
   const [steps, stop] = [new PassThrough({ objectMode: true }), new AbortController()];
-  const changes = new DueChanges({ steps: () => steps } as unknown as Watch, '/a', stop.signal);
+  const changes = new WatchBatcher({ steps: () => steps } as unknown as Watch, '/a', stop.signal);
   steps.write({ kind: 'events', zxid: 6n, events: [{ type: 'set', path: '/a', zxid: 6n }] });
   await nextTurn();
   return { changes, steps, stop };

@@ -1,10 +1,10 @@
 import type { Watch, WatchStep } from '@zkl/client-sdk';
-import { type DueRun, DueRuns } from './watch-run-input.js';
+import { type WatchRunInput, DueRuns } from './watch-run-input.js';
 
 /**
  * Consumes a watch in the background, also while the user's command runs, and batches its changes.
  */
-export class DueChanges {
+export class WatchBatcher {
   readonly #due: DueRuns;
   readonly #signal: AbortSignal;
   readonly #steps: AsyncIterator<WatchStep>;
@@ -33,7 +33,7 @@ export class DueChanges {
    * Waits until a run is due and returns it. Returns undefined if the watch was stopped, and throws
    * if the watch failed.
    */
-  async next(): Promise<DueRun | undefined> {
+  async next(): Promise<WatchRunInput | undefined> {
     for (;;) {
       if (this.#signal.aborted) return undefined;
       const run = this.#due.take();

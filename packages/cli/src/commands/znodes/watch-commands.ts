@@ -1,6 +1,6 @@
 import type { Client, SnapshotNode, WatchEvent } from '@zkl/client-sdk';
 import { programOf } from '@zkl/client-sdk/internal';
-import { jsonValue, showName, showValue } from '../../output/format-value.js';
+import { jsonValue, escapeName, formatValue } from '../../output/format-value.js';
 import { UsageError } from '../../output/explain-error.js';
 import { jsonZxid } from '../../output/result-metadata.js';
 import type { JsonObject, Output } from '../../output/output.js';
@@ -11,7 +11,7 @@ import { type CommandSpec, defineCommand } from '../../framework/command.js';
 import type { Context } from '../../framework/context.js';
 import { integerIn, typedZxid } from '../../framework/arguments/option-parsers.js';
 import { requirePastZxid } from '../../transfer/past-point-options.js';
-import { untilStanding, type WatchRequest, workWithWatch } from './watch-job.js';
+import { untilRegistered, type WatchRequest, workWithWatch } from './watch-job.js';
 import { runOnChanges } from './watch-runs.js';
 
 /** `watch`: the changes of a part of the tree. */
@@ -19,7 +19,7 @@ export const watchCommand: CommandSpec = defineCommand({
   name: 'watch',
   args: '<path> [command...]',
   summary: 'print changes to a znode, its children or its subtree, or run a command on each change',
-  teaches:
+  explanation:
     'Unlike in ZooKeeper, a watch is not one-shot. It is a stream that delivers each change ' +
     'exactly once, in order, with its zxid, and it resumes after lost connections and ' +
     'elections. With --from it starts after an earlier zxid. If the change history does not ' +
@@ -91,7 +91,7 @@ export async function showChanges(context: Context, title: string, request: Watc
   await workWithWatch(context, title, (client, output, signal, onReady) =>
     follow(client, request, output, signal, (wasAnnounced) => {
       if (!context.shell && !wasAnnounced)
-        output.noteOnTerminal(output.style.quiet(`watching ${showName(request.path)}; Ctrl-C stops it`));
+        output.noteOnTerminal(output.style.quiet(`watching ${escapeName(request.path)}; Ctrl-C stops it`));
       onReady();
     }),
   );
@@ -109,7 +109,7 @@ async function follow(
   try {
     // Create the iterator first: a watch that has a consumer keeps retrying while no server is up.
     const events = watch[Symbol.asyncIterator]();
-    onReady(await untilStanding(watch, request, output));
+    onReady(await untilRegistered(watch, request, output));
     let seen = 0;
     for await (const event of { [Symbol.asyncIterator]: () => events }) {
       showEvent(output, event, data);
@@ -129,15 +129,16 @@ function showEvent(output: Output, event: WatchEvent, withData: boolean): void {
 
 /** Formats a change as one line, and a reset as a heading plus one line per znode. */
 function formatEvent(event: WatchEvent, withData: boolean, style: Style): string {
-  const value = (data: Uint8Array | null | undefined): string => (withData ? `  ${style.value(showValue(data))}` : '');
+  const value = (data: Uint8Array | null | undefined): string =>
+    withData ? `  ${style.value(formatValue(data))}` : '';
   if (event.type === 'reset') {
     const { reason, zxid: at, nodes } = event;
     const head = `${style.quiet(formatZxid(at))}  ${style.warn('reset')}  ${reasons[reason]}: ${countOf(nodes.length, 'znode')} now`;
-    return [head, ...nodes.map(({ path, data }) => `  ${showName(path)}${value(data)}`)].join('\n');
+    return [head, ...nodes.map(({ path, data }) => `  ${escapeName(path)}${value(data)}`)].join('\n');
   }
   const { type, path, zxid: at, data } = event;
   const color = type === 'deleted' ? style.bad : style.good;
-  return `${style.quiet(formatZxid(at))}  ${color(type.padEnd(7))}  ${showName(path)}${type === 'deleted' ? '' : value(data)}`;
+  return `${style.quiet(formatZxid(at))}  ${color(type.padEnd(7))}  ${escapeName(path)}${type === 'deleted' ? '' : value(data)}`;
 }
 
 function jsonEvent(event: WatchEvent, withData: boolean): JsonObject {

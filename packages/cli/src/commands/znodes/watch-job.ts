@@ -1,5 +1,5 @@
 import { type Client, isZklError, type Watch, type WatchOptions } from '@zkl/client-sdk';
-import { showName } from '../../output/format-value.js';
+import { escapeName } from '../../output/format-value.js';
 import { CommandError } from '../../output/explain-error.js';
 import type { Output } from '../../output/output.js';
 import { JOBS_MAX } from '../../framework/background-jobs.js';
@@ -69,12 +69,16 @@ const ENDS_A_WATCH: ReadonlySet<string> = new Set(['TOO_MANY_WATCHES', 'CREDENTI
  *
  * @returns Whether it has printed that the watch is established, as it does after a delay.
  */
-export async function untilStanding(watch: Watch, { path, checkFrom }: WatchRequest, output: Output): Promise<boolean> {
+export async function untilRegistered(
+  watch: Watch,
+  { path, checkFrom }: WatchRequest,
+  output: Output,
+): Promise<boolean> {
   for (let isTold = false; ; isTold = true) {
     try {
       await checkFrom?.();
       await watch.ready();
-      if (isTold) output.note(output.style.quiet(`watching ${showName(path)}`));
+      if (isTold) output.note(output.style.quiet(`watching ${escapeName(path)}`));
       return isTold;
     } catch (error) {
       // These errors have terminated the watch, so waiting longer would not help.

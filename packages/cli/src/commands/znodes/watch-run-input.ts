@@ -4,7 +4,7 @@ import type { ResetEvent, Stat, WatchEvent, WatchStep } from '@zkl/client-sdk';
 const PATHS_MAX = 100_000;
 
 /** The input for one run of the command in `zkl watch <path> -- <command>`. */
-export interface DueRun {
+export interface WatchRunInput {
   /**
    * The most recent event: `start` for the first run, `reset` if the watch sent the full state
    * instead of changes, or else the type of the last change.
@@ -24,9 +24,9 @@ export interface DueRun {
 export class DueRuns {
   readonly #path: string;
   readonly #paths = new Set<string>();
-  #due: Pick<DueRun, 'reason' | 'zxid'> | undefined;
+  #due: Pick<WatchRunInput, 'reason' | 'zxid'> | undefined;
   #changes = 0;
-  #node: DueRun['node'];
+  #node: WatchRunInput['node'];
 
   /** @param path - The watched path. */
   constructor(path: string) {
@@ -58,7 +58,7 @@ export class DueRuns {
   }
 
   /** Returns and clears the pending run; undefined if there is none. */
-  take(): DueRun | undefined {
+  take(): WatchRunInput | undefined {
     if (this.#due === undefined) return undefined;
     const run = { ...this.#due, changes: this.#changes, paths: [...this.#paths], node: this.#node };
     this.#due = undefined;

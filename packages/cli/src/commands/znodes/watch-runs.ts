@@ -1,13 +1,13 @@
 import type { Client } from '@zkl/client-sdk';
-import { asText, showName } from '../../output/format-value.js';
+import { asText, escapeName } from '../../output/format-value.js';
 import { EXIT_OK } from '../../output/explain-error.js';
 import type { Output } from '../../output/output.js';
 import { formatZxid, hexZxid } from '../../base/format-zxid.js';
 import type { Context } from '../../framework/context.js';
-import { DueChanges } from './watch-batcher.js';
-import type { DueRun } from './watch-run-input.js';
+import { WatchBatcher } from './watch-batcher.js';
+import type { WatchRunInput } from './watch-run-input.js';
 import type { CommandEnd, GuardedCommand } from '../../child-process/guarded-command.js';
-import { untilStanding, type WatchRequest } from './watch-job.js';
+import { untilRegistered, type WatchRequest } from './watch-job.js';
 import { runUserCommand } from '../../child-process/user-command.js';
 
 /** Size limit for ZKL_VALUE, because Linux limits the size of an environment variable. */
@@ -42,8 +42,8 @@ export async function runOnChanges(
   const isNode = scope === 'node';
   // Without `from`, request the current state first. That snapshot triggers the first run.
   const watch = client.watch(path, { scope, from, snapshot: from === undefined, data: isNode, stat: isNode, signal });
-  const changes = new DueChanges(watch, path, signal);
-  const ready = untilStanding(watch, request, output).then(onReady);
+  const changes = new WatchBatcher(watch, path, signal);
+  const ready = untilRegistered(watch, request, output).then(onReady);
   // If the watch fails, `changes.next()` throws the same error.
   ready.catch(() => undefined);
   let [seen, code] = [0, EXIT_OK];
@@ -86,7 +86,10 @@ export async function runOnChanges(
 }
 
 /** The environment variables for one run. */
-function variablesOf({ path, scope }: RunRequest, { reason, zxid, node }: DueRun): Record<string, string | undefined> {
+function variablesOf(
+  { path, scope }: RunRequest,
+  { reason, zxid, node }: WatchRunInput,
+): Record<string, string | undefined> {
   const data = node?.data ?? undefined;
   const text = data === undefined || data.length > VARIABLE_BYTES_MAX || data.includes(0) ? undefined : asText(data);
   return {
@@ -99,16 +102,21 @@ function variablesOf({ path, scope }: RunRequest, { reason, zxid, node }: DueRun
   };
 }
 
-function tellRun(output: Output, { path }: RunRequest, { reason, zxid, changes }: DueRun): void {
+function tellRun(output: Output, { path }: RunRequest, { reason, zxid, changes }: WatchRunInput): void {
   if (output.json)
     output.answer({ command: 'watch', event: 'run', reason, path, zxid: hexZxid(zxid), changes }, () => '');
 }
 
-function tellEnd(output: Output, { path }: RunRequest, { reason, zxid }: DueRun, { code, by }: CommandEnd): void {
+function tellEnd(
+  output: Output,
+  { path }: RunRequest,
+  { reason, zxid }: WatchRunInput,
+  { code, by }: CommandEnd,
+): void {
   if (output.json)
     return output.answer({ command: 'watch', event: 'ended', path, exitCode: code, signal: by }, () => '');
   const { style } = output;
   const how = by === undefined ? `exit code ${code}` : `terminated by ${by}`;
-  const what = `${formatZxid(zxid)}  ${reason.padEnd(7)}  ${showName(path)}`;
+  const what = `${formatZxid(zxid)}  ${reason.padEnd(7)}  ${escapeName(path)}`;
   output.note(`${style.quiet(what)}  ${code === 0 ? style.quiet(how) : style.warn(how)}`);
 }

@@ -1,6 +1,6 @@
 import type { ConditionalWriteOptions } from '@zkl/client-sdk';
 import { UsageError } from '../../output/explain-error.js';
-import { jsonValue, showName, showValue } from '../../output/format-value.js';
+import { jsonValue, escapeName, formatValue } from '../../output/format-value.js';
 import { briefStat, fullStat, jsonStat } from '../../output/stat.js';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
 import type { OptionValues } from '../../framework/option-values.js';
@@ -39,12 +39,12 @@ function missingData(): UsageError {
 }
 
 /** The commands of the tree of znodes. */
-export const treeCommands: readonly CommandSpec[] = [
+export const znodeCommands: readonly CommandSpec[] = [
   defineCommand({
     name: 'get',
     args: '<path>',
     summary: "show a znode's data and stat",
-    teaches:
+    explanation:
       'With -w the command then prints every change after the state that it showed, without ' +
       'missing any. In the shell the watch runs in the background (see `jobs`); otherwise it ' +
       'runs until Ctrl-C. With --at it shows the znode as of an earlier zxid, as far back as ' +
@@ -72,7 +72,7 @@ export const treeCommands: readonly CommandSpec[] = [
       const { stat, data } = result;
       const facts = { ...attribution(result), version: stat.version, consistency: read.consistency, elapsedMs };
       const object = { command: 'get', path, ...jsonValue(data), stat: jsonStat(stat) };
-      await answer(context, facts, object, () => [context.output.style.value(showValue(data)), briefStat(stat)]);
+      await answer(context, facts, object, () => [context.output.style.value(formatValue(data)), briefStat(stat)]);
       if (options.watch !== true) return;
       const changes = { path, scope: 'node', from: result.zxid, data: true, count: undefined } as const;
       await showChanges(context, `get ${path} -w`, changes);
@@ -82,7 +82,7 @@ export const treeCommands: readonly CommandSpec[] = [
     name: 'stat',
     args: '<path>',
     summary: 'show all metadata of a znode',
-    teaches:
+    explanation:
       'czxid is the write that created the znode, mzxid the write that last changed its data, ' +
       'and pzxid the write that last created or deleted a child. version, cversion and aversion ' +
       'count the changes to its data, children and access control list. A TTL znode also has its TTL, ' +
@@ -107,7 +107,7 @@ export const treeCommands: readonly CommandSpec[] = [
     name: 'create',
     args: '<path> [data]',
     summary: 'create a znode',
-    teaches:
+    explanation:
       'The parent must exist, unless you pass -p: the missing parents are then created in the ' +
       'same atomic write. If you omit the data, it is null, which is different from empty ' +
       '(""). With -s the path is a prefix, and the cluster appends the number of children ' +
@@ -142,7 +142,7 @@ export const treeCommands: readonly CommandSpec[] = [
       const facts = { ...attribution(result), version: stat.version, elapsedMs };
       const object = { command: 'create', path: result.path, created, stat: jsonStat(stat) };
       await answer(context, facts, object, () => [
-        `${context.output.style.good(created ? 'created' : 'already exists')} ${showName(result.path)}`,
+        `${context.output.style.good(created ? 'created' : 'already exists')} ${escapeName(result.path)}`,
       ]);
       if (session) await keepUntilInterrupted(context, session, 'keeping the ephemeral znode');
     },
@@ -151,7 +151,7 @@ export const treeCommands: readonly CommandSpec[] = [
     name: 'put',
     args: '<path> [data]',
     summary: "set a znode's data, or create it with its missing parents",
-    teaches:
+    explanation:
       'It is one atomic write, which succeeds whether or not the znode exists. New znodes are ' +
       'persistent. An ephemeral or TTL znode is refused, because the value would vanish with it. ' +
       'Use `create` to fail if the znode exists, and `set` to fail if it does not. ' +
@@ -171,7 +171,7 @@ export const treeCommands: readonly CommandSpec[] = [
       const facts = { ...attribution(result), version: stat.version, elapsedMs };
       const object = { command: 'put', path, created, stat: jsonStat(stat) };
       await answer(context, facts, object, () => [
-        `${context.output.style.good(created ? 'created' : 'set')} ${showName(path)}`,
+        `${context.output.style.good(created ? 'created' : 'set')} ${escapeName(path)}`,
       ]);
     },
   }),
@@ -179,7 +179,7 @@ export const treeCommands: readonly CommandSpec[] = [
     name: 'set',
     args: '<path> [data]',
     summary: "replace a znode's data",
-    teaches:
+    explanation:
       'With --if-mzxid the write is rejected unless the znode was last written at that zxid, which ' +
       '`get` shows. This lets you read, modify and write without overwriting a concurrent change. ' +
       '--if-version is weaker, because versions restart when a znode is created again. With ' +
@@ -214,7 +214,7 @@ export const treeCommands: readonly CommandSpec[] = [
       const { result, elapsedMs } = await timed(() => client.set(path, data, call));
       const facts = { ...attribution(result), version: result.stat.version, elapsedMs };
       const object = { command: 'set', path, stat: jsonStat(result.stat) };
-      await answer(context, facts, object, () => [`${context.output.style.good('set')} ${showName(path)}`]);
+      await answer(context, facts, object, () => [`${context.output.style.good('set')} ${escapeName(path)}`]);
     },
   }),
 ];

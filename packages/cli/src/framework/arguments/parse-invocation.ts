@@ -1,7 +1,7 @@
 import { Command, CommanderError, Option } from 'commander';
 import { UsageError } from '../../output/explain-error.js';
 import { createStyle } from '../../output/style.js';
-import { ACCESS_FILES, type Access } from '../credentials.js';
+import { ACCESS_FILES, type CredentialOptions } from '../credentials.js';
 import type { CommandSpec, OptionSpec, ValueType } from '../command.js';
 import { explain } from '../help-command.js';
 import * as parsers from './option-parsers.js';
@@ -17,7 +17,7 @@ export interface Invocation {
   readonly globals: GlobalOptions;
 }
 
-export interface GlobalOptions extends Access {
+export interface GlobalOptions extends CredentialOptions {
   readonly json?: boolean;
   /** As typed: see `toSettings`. */
   readonly endpoints?: string;

@@ -1,6 +1,6 @@
 import type { NodeClientOptions } from '@zkl/client-sdk';
 import { clientVariable } from '@zkl/client-sdk/internal';
-import { ACCESS_FILES, accessOf, type Access } from '../credentials.js';
+import { ACCESS_FILES, resolveCredentials, type CredentialOptions } from '../credentials.js';
 import type { Flag, Settings } from '../context.js';
 import * as parsers from './option-parsers.js';
 import type { GlobalOptions } from './parse-invocation.js';
@@ -22,7 +22,7 @@ export function toSettings(flags: GlobalOptions, variables: NodeJS.ProcessEnv): 
   const text = flags.endpoints ?? clientVariable(variables, 'ZKL_ENDPOINTS');
   const parsed: Partial<NodeClientOptions> = text === undefined ? {} : parsers.endpoints(text);
   const { endpoints, server, timeoutMs, tls, credentials, ...clientOptions } = parsed;
-  const query = { ...tls, ...credentials } as Access;
+  const query = { ...tls, ...credentials } as CredentialOptions;
   const given: GlobalOptions = { ...query, ...flags };
   const givenTimeoutMs = flags.timeout ?? timeoutMs;
   return {
@@ -38,7 +38,7 @@ export function toSettings(flags: GlobalOptions, variables: NodeJS.ProcessEnv): 
     server: flags.server ?? server,
     timeoutMs: givenTimeoutMs ?? 10_000,
     givenTimeoutMs,
-    access: accessOf(flags, query, variables),
+    access: resolveCredentials(flags, query, variables),
     clientOptions,
   };
 }

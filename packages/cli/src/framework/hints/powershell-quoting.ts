@@ -1,4 +1,4 @@
-/** A word as `shellWord` writes it: of plain characters, quoted parts, escapes and `printf`. */
+/** A word as `shellQuote` writes it: of plain characters, quoted parts, escapes and `printf`. */
 const WORD = /(?:'[^']*'|\\['\\]|"\$\(printf '[\\\d]+'\)"|[^\s'"\\])+/g;
 const PART = /"\$\(printf '([\\\d]+)'\)"|'([^']*)'|\\(.)/g;
 

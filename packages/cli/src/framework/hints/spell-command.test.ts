@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { shellWord } from '@zkl/client-sdk/internal';
+import { shellQuote } from '@zkl/client-sdk/internal';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { Connection, type Context } from '../context.js';
 import { toSettings } from '../arguments/resolve-settings.js';
@@ -10,7 +10,7 @@ const context = { connection: new Connection(settings) } as Context;
 
 /** A file that exists. */
 const FILE = 'package.json';
-const absolute = (path: string): string => shellWord(resolve(path));
+const absolute = (path: string): string => shellQuote(resolve(path));
 const contextOf = (...given: Parameters<typeof toSettings>): Context =>
   ({ connection: new Connection(toSettings(...given)) }) as Context;
 

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { shellWord } from '@zkl/client-sdk/internal';
-import { isOutsideProject, mayBePowerShell, pasteable, pasteableForScripts } from '@zkl/server/internal/launch';
+import { shellQuote } from '@zkl/client-sdk/internal';
+import { isOutsideProject, mayBePowerShell, rewriteCommandHint, rewriteScriptHint } from '@zkl/server/internal/launch';
 import { CLUSTER_FOLDER } from '../../local-cluster/state/cluster-file.js';
 import { ACCESS_FILES } from '../credentials.js';
 import type { Context, Flag, Settings } from '../context.js';
@@ -18,17 +18,17 @@ const FIXED_COMMAND = /`(zkl [\w <>-]+)`|(?<=: )zkl cluster [\w ]+$/g;
  */
 export function spellCommand({ connection, shell }: Context, command: string): string {
   // zkl's shell stays with its cluster, and has its own rules for quotes.
-  if (shell !== undefined) return withProgram(command, pasteable);
+  if (shell !== undefined) return withProgram(command, rewriteCommandHint);
   const flags = flagsOf(connection.settings).filter(
     ([name]) => name === '--data-dir' || !command.startsWith('`zkl cluster '),
   );
   const line = withFlags(command, flags);
-  return withProgram(mayBePowerShell() ? `\`${forPowerShell(line.slice(1, -1))}\`` : line, pasteable);
+  return withProgram(mayBePowerShell() ? `\`${forPowerShell(line.slice(1, -1))}\`` : line, rewriteCommandHint);
 }
 
 /** Like `spellCommand`, for lines that scripts compare. It adds only npx and the given flags. */
 export function spellForScripts({ connection, shell }: Context, command: string): string {
-  return withProgram(withFlags(command, shell ? [] : (connection.settings.clusterFlags ?? [])), pasteableForScripts);
+  return withProgram(withFlags(command, shell ? [] : (connection.settings.clusterFlags ?? [])), rewriteScriptHint);
 }
 
 /** Completes each command in a hint of zkl, unless `commandLine` has written it. */
@@ -41,7 +41,7 @@ export function spellHint(context: Context, hint: string): string {
 
 /** A command of zkl in backticks, as it is typed in zkl's shell or in the system's. */
 export function commandLine(context: Context, words: readonly string[]): string {
-  const line = words.map(shellWord).join(' ');
+  const line = words.map(shellQuote).join(' ');
   return context.shell ? `\`${line}\`` : spellCommand(context, `\`zkl ${line}\``);
 }
 
@@ -62,17 +62,26 @@ function withProgram(command: string, spell: (hint: string) => string): string {
 }
 
 function withFlags(command: string, flags: readonly Flag[]): string {
-  return OF_A_CLUSTER.test(command) ? `${[command.slice(0, -1), ...flags.flat().map(shellWord)].join(' ')}\`` : command;
+  return OF_A_CLUSTER.test(command)
+    ? `${[command.slice(0, -1), ...flags.flat().map(shellQuote)].join(' ')}\``
+    : command;
 }
 
 /** The flags that choose the same cluster and credentials in the user's shell. */
-function flagsOf({ clusterFlags = [], variableFlags = [], endpoints = [], folder, access }: Settings): Flag[] {
+function flagsOf({
+  clusterFlags = [],
+  variableFlags = [],
+  endpoints = [],
+  folder: directory,
+  access,
+}: Settings): Flag[] {
   // A secret that was mistaken for a file name or written into an address must not be printed.
   const isPrintable = (): boolean =>
     endpoints.every((endpoint) => !endpoint.includes('@')) &&
     ACCESS_FILES.flatMap(({ key }) => access?.[key] ?? []).every((file) => existsSync(file));
   // From the user's directory, zkl would find another local cluster, or none.
-  const isHidden = endpoints.length === 0 && folder === undefined && isOutsideProject() && existsSync(CLUSTER_FOLDER);
+  const isHidden =
+    endpoints.length === 0 && directory === undefined && isOutsideProject() && existsSync(CLUSTER_FOLDER);
   const folderFlags: Flag[] = isHidden ? [['--data-dir', CLUSTER_FOLDER]] : [];
   // A package's script may run in another directory than the user's shell.
   return [...clusterFlags, ...folderFlags, ...(variableFlags.length > 0 && isPrintable() ? variableFlags : [])].map(

@@ -20,9 +20,9 @@ interface Renewal {
 
 /** Creates a CA, a peer secret and tokens. */
 export function newAuthority(): Promise<SecretData> {
-  return withDirectories(async (folder, authorityFolder) => {
-    await writeClusterSecrets({ folder, authorityFolder, names: ['localhost'] });
-    return { ...(await readKeys(folder, CREDENTIAL_KEYS)), ...(await readKeys(authorityFolder, ['ca.key'])) };
+  return withDirectories(async (directory, authorityFolder) => {
+    await writeClusterSecrets({ folder: directory, authorityFolder, names: ['localhost'] });
+    return { ...(await readKeys(directory, CREDENTIAL_KEYS)), ...(await readKeys(authorityFolder, ['ca.key'])) };
   });
 }
 
@@ -31,15 +31,15 @@ export function newAuthority(): Promise<SecretData> {
  * if none is due, so that an unusable CA is noticed long before it is needed.
  */
 export function renewIfDue(servers: SecretData, authority: SecretData, names: readonly string[]): Promise<Renewal> {
-  return withDirectories(async (folder, authorityFolder) => {
-    await writeKeys(folder, servers, ['ca.pem', 'server.pem']);
+  return withDirectories(async (directory, authorityFolder) => {
+    await writeKeys(directory, servers, ['ca.pem', 'server.pem']);
     await writeKeys(authorityFolder, authority, ['ca.pem', 'ca.key']);
-    const file = join(folder, 'server.pem');
+    const file = join(directory, 'server.pem');
     const [old] = servers['server.key'] ? await describeCertificates(file).catch(() => []) : [];
     try {
-      await renewClusterCertificate({ folder, authorityFolder, names: [...names, ...(old?.names ?? [])] });
+      await renewClusterCertificate({ folder: directory, authorityFolder, names: [...names, ...(old?.names ?? [])] });
     } catch (error) {
-      const message = (error as Error).message.replaceAll(join(folder, '..', sep), '');
+      const message = (error as Error).message.replaceAll(join(directory, '..', sep), '');
       return { problem: message.replace('; nothing was written', '') };
     }
     const { validUntil } = (await describeCertificates(file))[0]!;
@@ -50,7 +50,7 @@ export function renewIfDue(servers: SecretData, authority: SecretData, names: re
       names.some((name) => !old.names.includes(name)) ||
       (old.validUntil < soon && old.validUntil < validUntil);
     return {
-      data: isDue ? await readKeys(folder, ['server.pem', 'server.key']) : undefined,
+      data: isDue ? await readKeys(directory, ['server.pem', 'server.key']) : undefined,
       problem: validUntil < soon ? `the CA expires at ${validUntil.toISOString()}` : undefined,
     };
   });
@@ -67,13 +67,13 @@ async function withDirectories<T>(use: (servers: string, authority: string) => P
   }
 }
 
-async function writeKeys(folder: string, data: SecretData, keys: readonly string[]): Promise<void> {
-  await mkdir(folder);
-  for (const key of keys) await writeFile(join(folder, key), data[key] ?? '', 'base64');
+async function writeKeys(directory: string, data: SecretData, keys: readonly string[]): Promise<void> {
+  await mkdir(directory);
+  for (const key of keys) await writeFile(join(directory, key), data[key] ?? '', 'base64');
 }
 
-async function readKeys(folder: string, keys: readonly string[]): Promise<SecretData> {
+async function readKeys(directory: string, keys: readonly string[]): Promise<SecretData> {
   const data: Record<string, string> = {};
-  for (const key of keys) data[key] = await readFile(join(folder, key), 'base64');
+  for (const key of keys) data[key] = await readFile(join(directory, key), 'base64');
   return data;
 }

@@ -10,8 +10,8 @@ import { readConfigText } from './config-file.js';
 export const SECRET_FILES = ['peer.secret', 'tls/peer.secret'] as const;
 
 /** The absolute path of the peer secret that the cluster provides. The file may not exist. */
-function secretFileOf(folder: string, { tls }: ClusterFile): string {
-  return resolve(folder, SECRET_FILES[tls === undefined ? 0 : 1]);
+function secretFileOf(directory: string, { tls }: ClusterFile): string {
+  return resolve(directory, SECRET_FILES[tls === undefined ? 0 : 1]);
 }
 
 /** Whether the user's configuration file sets the peer secret. With TLS, that is ignored. */
@@ -25,8 +25,8 @@ export async function isSecretConfigured(cluster: ClusterFile): Promise<boolean>
  *
  * @param isRenewed - Replace an existing secret.
  */
-export async function ensurePeerSecret(folder: string, cluster: ClusterFile, isRenewed = false): Promise<void> {
-  const file = secretFileOf(folder, cluster);
+export async function ensurePeerSecret(directory: string, cluster: ClusterFile, isRenewed = false): Promise<void> {
+  const file = secretFileOf(directory, cluster);
   if (await isSecretConfigured(cluster)) return rm(file, { force: true });
   if (existsSync(file) && !isRenewed) return;
   await replaceFile(file, `${randomBytes(32).toString('hex')}\n`, { mode: 0o600 });
@@ -37,8 +37,8 @@ export async function ensurePeerSecret(folder: string, cluster: ClusterFile, isR
  *
  * @param settings - The server's other flags and the names of its variables, which may set one.
  */
-export function secretArgs(folder: string, cluster: ClusterFile, settings: readonly string[]): string[] {
-  const file = secretFileOf(folder, cluster);
+export function secretArgs(directory: string, cluster: ClusterFile, settings: readonly string[]): string[] {
+  const file = secretFileOf(directory, cluster);
   const hasOwn = settings.some((name) => /^(?:--peer-secret|ZKL_PEER_SECRET)/.test(name));
   return cluster.tls !== undefined || (existsSync(file) && !hasOwn) ? ['--peer-secret-file', file] : [];
 }

@@ -24,12 +24,12 @@ export function addressOf({ host, port }: Pick<ClusterFileMember, 'host' | 'port
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
-export function toMember(folder: string, member: ClusterFileMember): ClusterMember {
+export function toMember(directory: string, member: ClusterFileMember): ClusterMember {
   return {
     id: member.id,
     address: addressOf(member),
-    dataFolder: resolve(folder, member.dataFolder),
-    logFile: resolve(folder, member.logFile),
+    dataFolder: resolve(directory, member.dataFolder),
+    logFile: resolve(directory, member.logFile),
     pid: member.process?.pid,
   };
 }
@@ -50,7 +50,12 @@ export function newMember(id: number, host: string, port: number): ClusterFileMe
  *   empty data directory, in whatever order they start. Later, an empty directory means lost data,
  *   and that server must not vote until it has caught up.
  */
-export function serverArgs(folder: string, cluster: ClusterFile, member: ClusterFileMember, isNew: boolean): string[] {
+export function serverArgs(
+  directory: string,
+  cluster: ClusterFile,
+  member: ClusterFileMember,
+  isNew: boolean,
+): string[] {
   // Until the log has a member list, all servers must be given the same ids, so a joining server is
   // left out. Afterwards `--members` only supplies addresses that have changed.
   const joined = cluster.members.filter(({ isJoining }) => isJoining !== true);
@@ -61,9 +66,9 @@ export function serverArgs(folder: string, cluster: ClusterFile, member: Cluster
     ...['--server-id', String(member.id)],
     ...['--cluster-id', cluster.clusterId],
     ...['--members', members],
-    ...['--data-folder', join(resolve(folder), member.dataFolder)],
+    ...['--data-folder', join(resolve(directory), member.dataFolder)],
     ...['--log-format', 'json'],
-    ...tlsArgs(folder, cluster, member.id),
+    ...tlsArgs(directory, cluster, member.id),
     ...(cluster.zookeeper ? ['--zookeeper-enabled'] : []),
     ...(member.isJoining ? ['--advertise', addressOf(member)] : []),
     ...(state ? ['--initial-cluster-state', state] : []),

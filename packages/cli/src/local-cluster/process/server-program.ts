@@ -18,12 +18,12 @@ export function findServerProgram(): string[] {
   if (named !== undefined) return [named];
   const require = createRequire(import.meta.url);
   const manifestPath = require.resolve('@zkl/server/package.json');
-  const folder = dirname(manifestPath);
-  const source = join(folder, 'src', 'bin', 'zkl-server.ts');
+  const directory = dirname(manifestPath);
+  const source = join(directory, 'src', 'bin', 'zkl-server.ts');
   if (import.meta.url.endsWith('.ts') && existsSync(source)) {
     const loader = pathToFileURL(require.resolve('tsx')).href;
     return ['--import', loader, '--conditions', '@zkl/source', source];
   }
   const manifest = JSON.parse(readFileSync(manifestPath, 'utf8')) as { readonly bin: Readonly<Record<string, string>> };
-  return [join(folder, manifest.bin['zkl-server'] ?? 'dist/bin/zkl-server.js')];
+  return [join(directory, manifest.bin['zkl-server'] ?? 'dist/bin/zkl-server.js')];
 }

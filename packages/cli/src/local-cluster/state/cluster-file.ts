@@ -16,7 +16,7 @@ export const CLUSTER_FILE = 'cluster.json';
  * - `format`: 1. Any other number is rejected.
  * - `clusterId`: the cluster id, which servers check when they connect to each other.
  * - `configFile`: absolute path of the configuration file for all servers, or null.
- * - `folder`: path, device and inode of the directory in which the servers were started. This
+ * - `directory`: path, device and inode of the directory in which the servers were started. This
  *   detects a copy of the directory, whose file lists the original's processes and addresses.
  *   Absent in files written by early versions.
  * - `tls`, `policyFile`: the certificate files of the caller `ops`, and the policy, relative to the
@@ -34,12 +34,12 @@ export type ClusterFile = ReturnType<typeof checkCluster>;
 export type ClusterFileMember = ReturnType<typeof checkMember>;
 
 /**
- * @param folder - The directory that contains `cluster.json`.
+ * @param directory - The directory that contains `cluster.json`.
  * @returns undefined if the file does not exist.
  * @throws ClusterError CLUSTER_FILE_INVALID if it is not a valid cluster file.
  */
-export async function readClusterFile(folder: string): Promise<ClusterFile | undefined> {
-  const path = join(folder, CLUSTER_FILE);
+export async function readClusterFile(directory: string): Promise<ClusterFile | undefined> {
+  const path = join(directory, CLUSTER_FILE);
   let bytes: Uint8Array;
   try {
     bytes = await readFile(path);
@@ -59,8 +59,8 @@ export async function readClusterFile(folder: string): Promise<ClusterFile | und
 }
 
 /** Replaces the file atomically: readers see the old or the new content, even after a crash. */
-export async function writeClusterFile(folder: string, cluster: ClusterFile): Promise<void> {
-  await replaceFile(join(folder, CLUSTER_FILE), `${JSON.stringify(checkCluster(cluster, ''), undefined, 2)}\n`);
+export async function writeClusterFile(directory: string, cluster: ClusterFile): Promise<void> {
+  await replaceFile(join(directory, CLUSTER_FILE), `${JSON.stringify(checkCluster(cluster, ''), undefined, 2)}\n`);
 }
 
 /**
@@ -70,9 +70,9 @@ export async function writeClusterFile(folder: string, cluster: ClusterFile): Pr
  */
 export async function findClusterFolder(from: string): Promise<string | undefined> {
   for (let here = resolve(from); ; here = dirname(here)) {
-    const folder = join(here, CLUSTER_FOLDER);
-    const found = await stat(join(folder, CLUSTER_FILE)).catch(() => undefined);
-    if (found?.isFile()) return folder;
+    const directory = join(here, CLUSTER_FOLDER);
+    const found = await stat(join(directory, CLUSTER_FILE)).catch(() => undefined);
+    if (found?.isFile()) return directory;
     if (dirname(here) === here) return undefined;
   }
 }

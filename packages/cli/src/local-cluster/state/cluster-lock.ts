@@ -16,8 +16,8 @@ const WAIT_MS = 10_000;
  * @param name - The lock file, for work that must not block other changes to `cluster.json`.
  * @throws ClusterError CLUSTER_LOCKED if a running process holds the lock for more than 10 s.
  */
-export async function withClusterLock<T>(folder: string, work: () => Promise<T>, name = LOCK_FILE): Promise<T> {
-  const path = join(folder, name);
+export async function withClusterLock<T>(directory: string, work: () => Promise<T>, name = LOCK_FILE): Promise<T> {
+  const path = join(directory, name);
   const release = await acquire(path, await identifySelf());
   try {
     return await work();

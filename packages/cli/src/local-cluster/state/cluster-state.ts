@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { readClusterFile, writeClusterFile, type ClusterFile, type ClusterFileMember } from './cluster-file.js';
 import { withClusterLock } from './cluster-lock.js';
 import { ClusterError } from '../errors.js';
-import { identifyFolder, isSameFolder } from './directory-identity.js';
+import { identifyDirectory, isSameDirectory } from './directory-identity.js';
 import { addGitIgnore } from './git-ignore.js';
 import { isRunning } from '../process/process-identity.js';
 
@@ -29,14 +29,14 @@ export class ClusterState {
   readonly folder: string;
   #found: FoundCluster;
 
-  private constructor(folder: string, found: FoundCluster) {
-    this.folder = folder;
+  private constructor(directory: string, found: FoundCluster) {
+    this.folder = directory;
     this.#found = found;
   }
 
   /** @throws ClusterError NO_CLUSTER, CLUSTER_FILE_INVALID. */
-  static async open(folder: string): Promise<ClusterState> {
-    return new ClusterState(resolve(folder), await findOrThrow(folder));
+  static async open(directory: string): Promise<ClusterState> {
+    return new ClusterState(resolve(directory), await findOrThrow(directory));
   }
 
   /**
@@ -44,17 +44,17 @@ export class ClusterState {
    * stamped with this directory's identity, so a copy becomes an independent cluster.
    */
   static async create(
-    folder: string,
+    directory: string,
     make: (existing: ClusterFile | undefined, origin: Origin | undefined) => Promise<ClusterFile>,
   ): Promise<ClusterState> {
-    await mkdir(folder, { recursive: true });
-    await addGitIgnore(folder);
-    return withClusterLock(folder, async () => {
-      const existing = await findCluster(folder);
+    await mkdir(directory, { recursive: true });
+    await addGitIgnore(directory);
+    return withClusterLock(directory, async () => {
+      const existing = await findCluster(directory);
       const made = await make(existing?.file, existing?.origin);
-      const file = { ...made, folder: await identifyFolder(folder) };
-      await writeClusterFile(folder, file);
-      return new ClusterState(resolve(folder), { file, origin: undefined });
+      const file = { ...made, folder: await identifyDirectory(directory) };
+      await writeClusterFile(directory, file);
+      return new ClusterState(resolve(directory), { file, origin: undefined });
     });
   }
 
@@ -92,7 +92,7 @@ export class ClusterState {
     await withClusterLock(this.folder, async () => {
       const changed = await change(await this.refresh());
       if (this.origin) return;
-      const file = { ...changed, folder: await identifyFolder(this.folder) };
+      const file = { ...changed, folder: await identifyDirectory(this.folder) };
       await writeClusterFile(this.folder, file);
       this.#found = { file, origin: undefined };
     });
@@ -127,21 +127,21 @@ export async function runningMembers(file: ClusterFile): Promise<ClusterFileMemb
  * Reads the cluster file, and checks whether it was written in this directory or copied here. A
  * file without a directory identity is assumed not to be a copy.
  */
-async function findCluster(folder: string): Promise<FoundCluster | undefined> {
-  const file = await readClusterFile(folder);
-  if (!file?.folder || isSameFolder(file.folder, await identifyFolder(folder)))
+async function findCluster(directory: string): Promise<FoundCluster | undefined> {
+  const file = await readClusterFile(directory);
+  if (!file?.folder || isSameDirectory(file.folder, await identifyDirectory(directory)))
     return file && { file, origin: undefined };
   const pids = (await runningMembers(file)).flatMap(({ process }) => process?.pid ?? []);
   const members = file.members.map((member) => ({ ...member, process: null }));
   return { file: { ...file, members }, origin: { path: file.folder.path, pids } };
 }
 
-async function findOrThrow(folder: string): Promise<FoundCluster> {
-  const found = await findCluster(folder);
+async function findOrThrow(directory: string): Promise<FoundCluster> {
+  const found = await findCluster(directory);
   if (found) return found;
   throw new ClusterError(
     'NO_CLUSTER',
-    `there is no local cluster in ${resolve(folder)}`,
+    `there is no local cluster in ${resolve(directory)}`,
     'Start one with `zkl cluster start`, or specify its directory with --data-dir.',
   );
 }

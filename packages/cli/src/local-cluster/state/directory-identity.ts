@@ -7,15 +7,15 @@ import type { checkFolderIdentity } from './cluster-schema.js';
  * differ in a copy. The path is used in messages, and to recognize a directory whose device or
  * inode changed while no server was running.
  */
-export type FolderIdentity = ReturnType<typeof checkFolderIdentity>;
+export type DirectoryIdentity = ReturnType<typeof checkFolderIdentity>;
 
-export async function identifyFolder(folder: string): Promise<FolderIdentity> {
+export async function identifyDirectory(directory: string): Promise<DirectoryIdentity> {
   // The numbers may have 64 bits.
-  const { dev, ino } = await stat(folder, { bigint: true });
-  return { path: await realpath(resolve(folder)), device: String(dev), inode: String(ino) };
+  const { dev, ino } = await stat(directory, { bigint: true });
+  return { path: await realpath(resolve(directory)), device: String(dev), inode: String(ino) };
 }
 
-export function isSameFolder(a: FolderIdentity, b: FolderIdentity): boolean {
+export function isSameDirectory(a: DirectoryIdentity, b: DirectoryIdentity): boolean {
   return a.device === b.device && a.inode === b.inode;
 }
 
@@ -24,6 +24,6 @@ export function isSameFolder(a: FolderIdentity, b: FolderIdentity): boolean {
  * That happens when a backup is restored in place, when a machine renumbers its disks at boot, or
  * when a network file system renumbers its files. Use this only when no server is running.
  */
-export function isSamePlace(a: FolderIdentity, b: FolderIdentity): boolean {
+export function isSamePlace(a: DirectoryIdentity, b: DirectoryIdentity): boolean {
   return a.path === b.path || a.inode === b.inode;
 }

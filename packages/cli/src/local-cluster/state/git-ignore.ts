@@ -13,21 +13,21 @@ const CLUSTER_ENTRY = /^(?:cluster\.json.*|\w+\.lock.*|peer\.secret|policy\.yaml
  * Makes git ignore a cluster directory, unless that could hide the user's own files. An existing
  * `.gitignore` is kept.
  */
-export async function addGitIgnore(folder: string): Promise<void> {
-  const names = await readdir(folder);
-  if (names.includes(FILE) || !(await isDedicated(folder, names))) return;
-  await writeFile(join(folder, FILE), TEXT);
+export async function addGitIgnore(directory: string): Promise<void> {
+  const names = await readdir(directory);
+  if (names.includes(FILE) || !(await isDedicated(directory, names))) return;
+  await writeFile(join(directory, FILE), TEXT);
 }
 
-async function isDedicated(folder: string, names: readonly string[]): Promise<boolean> {
-  if (basename(resolve(folder)) === '.zkl') return true;
+async function isDedicated(directory: string, names: readonly string[]): Promise<boolean> {
+  if (basename(resolve(directory)) === '.zkl') return true;
   // An empty working directory is probably a new project.
-  if ((await realpath(folder)) === (await realpath('.'))) return false;
+  if ((await realpath(directory)) === (await realpath('.'))) return false;
   return names.length === 0 || (names.includes(CLUSTER_FILE) && names.every((name) => CLUSTER_ENTRY.test(name)));
 }
 
 /** Removes the file that zkl wrote, if there is nothing left to ignore. */
-export async function removeGitIgnore(folder: string): Promise<void> {
-  const text = await readFile(join(folder, FILE), 'utf8').catch(() => '');
-  if (OWN_TEXT.test(text) && (await readdir(folder)).length === 1) await rm(join(folder, FILE));
+export async function removeGitIgnore(directory: string): Promise<void> {
+  const text = await readFile(join(directory, FILE), 'utf8').catch(() => '');
+  if (OWN_TEXT.test(text) && (await readdir(directory)).length === 1) await rm(join(directory, FILE));
 }

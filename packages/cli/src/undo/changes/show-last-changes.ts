@@ -5,7 +5,7 @@
 import type { ChangeListing, PastChange } from '@zkl/client-sdk/internal';
 import { hexZxid } from '../../base/format-zxid.js';
 import type { Context } from '../../framework/context.js';
-import { showName } from '../../output/format-value.js';
+import { escapeName } from '../../output/format-value.js';
 import type { JsonObject } from '../../output/output.js';
 import { countOf } from '../../output/stat.js';
 import { optionsOf, type Selection } from '../selected-writes.js';
@@ -82,7 +82,7 @@ export function showLastChanges({ output }: Context, recent: Changes, options: L
   if (omitted > 0) output.note(`not listed: ${countOf(omitted, 'earlier or repeated line')}; ${all}`);
   const fenced = recent.listing.changes.findLast((change) => recent.znodes.isFencedWrite(change));
   if (fenced !== undefined)
-    output.note(`the writes of lock holders are listed only for the znode itself, such as ${showName(fenced.path)}`);
+    output.note(`the writes of lock holders are listed only for the znode itself, such as ${escapeName(fenced.path)}`);
   return shown;
 }
 
@@ -102,8 +102,8 @@ export function describeLine(line: Line): string {
   const kinds = Object.entries(countsOf(line)).flatMap(([type, count]) => (count > 0 ? [`${count} ${type}`] : []));
   const writes = line.writes > 1 ? ` in ${line.writes} writes` : '';
   const more = line.changes.some((change) => change.path !== path) ? ', ...' : '';
-  const what = `${kinds.join(', ')}${writes} (${showName(path)}${more})${line.mayBeCut ? ', perhaps more before' : ''}`;
-  return `${new Date(timeMs).toISOString()}  ${showName(caller) || '-'}  ${what}`;
+  const what = `${kinds.join(', ')}${writes} (${escapeName(path)}${more})${line.mayBeCut ? ', perhaps more before' : ''}`;
+  return `${new Date(timeMs).toISOString()}  ${escapeName(caller) || '-'}  ${what}`;
 }
 
 function countsOf({ changes }: Line): Record<PastChange['type'], number> {

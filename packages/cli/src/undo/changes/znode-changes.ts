@@ -1,4 +1,4 @@
-import type { Attribution, PastChange, Value, ZnodeChange } from '@zkl/client-sdk/internal';
+import type { Attribution, PastChange, ZnodeValue, ZnodeChange } from '@zkl/client-sdk/internal';
 import { type Entry, isBelow, parentOf, toAbsolute, toRelative } from '../../transfer/entry.js';
 import type { Snapshot } from '../../transfer/read-snapshot.js';
 import { attributionOf, type Change, isSameValue } from '../rules/decide-znode.js';
@@ -52,7 +52,7 @@ export class ZnodeChanges {
       if (policy.kind !== 'latest') return policy.kind === 'never' ? 'recipe' : 'other';
       const changes = this.after(wanted.path, zxid);
       const isNamed = wanted.path === this.#root;
-      let kept: Value = changes[0]?.before;
+      let kept: ZnodeValue = changes[0]?.before;
       for (const change of changes) {
         const attribution = attributionOf(policy, change, { kept, isEarlier: true, isNamed, attributionOf: find });
         found.set(change, attribution);
@@ -134,7 +134,7 @@ function indexByPath(present: Snapshot, listed: readonly PastChange[]): Map<stri
 class Draft implements Change {
   readonly #past: PastChange;
   readonly deleted: Entry | undefined;
-  after: Value;
+  after: ZnodeValue;
   extent: Change['extent'] = undefined;
   /** Undefined if the write has no other change. */
   sharedWrite: readonly Draft[] | undefined = undefined;
@@ -165,7 +165,7 @@ class Draft implements Change {
     return this.sharedWrite ?? [this];
   }
 
-  get before(): Value {
+  get before(): ZnodeValue {
     return this.type === 'created' ? undefined : this.#past.previousData;
   }
 
@@ -178,7 +178,7 @@ class Draft implements Change {
   }
 }
 
-function toEntry(path: string, data: Value, znode: NonNullable<PastChange['deleted']>): Entry {
+function toEntry(path: string, data: ZnodeValue, znode: NonNullable<PastChange['deleted']>): Entry {
   const { sequence, container, ttlMs, hasAcl, hasQuota } = znode;
   return { path, data, sequence, container, ttlMs: Number(ttlMs) || undefined, hasAcl, hasQuota };
 }

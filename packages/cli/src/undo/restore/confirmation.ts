@@ -2,7 +2,7 @@
 import { isZklError } from '@zkl/client-sdk';
 import { formatZxid } from '../../base/format-zxid.js';
 import { callOptions, type Context } from '../../framework/context.js';
-import { showName } from '../../output/format-value.js';
+import { escapeName } from '../../output/format-value.js';
 import { countOf } from '../../output/stat.js';
 import type { RecentChanges } from '../changes/recent-changes.js';
 import { isSelected } from '../selected-writes.js';
@@ -47,5 +47,5 @@ export function describeUndo(
     `${root} on ${cluster.text}`,
     only ? `loses ${writes}, and keeps all others` : `goes back to its state ${time}at zxid ${formatZxid(zxid)}`,
     `from ${backup ? backup.from + origin : "the servers' change history, which lacks changes of quotas and ACLs"}`,
-  ].map(showName);
+  ].map(escapeName);
 }

@@ -5,9 +5,9 @@ import { pairs } from '../../transfer/plan.js';
 import { findSkippedSequences } from '../../transfer/sequence-counters.js';
 import type { Snapshot } from '../../transfer/read-snapshot.js';
 import { type Spool, spooled } from '../../transfer/sorted-spool.js';
-import { type Change, type Circumstances, decide, type Decision, type Versions } from '../rules/decide-znode.js';
+import { type Change, type DecisionContext, decide, type Decision, type Versions } from '../rules/decide-znode.js';
 import type { RecentChanges } from '../changes/recent-changes.js';
-import { type Remark, Remarks } from '../rules/znode-warnings.js';
+import { type Remark, ZnodeWarnings } from '../rules/znode-warnings.js';
 import { revert, type Reverted } from '../rules/revert-writes.js';
 import type { Selection } from '../selected-writes.js';
 import type { ZnodeChanges } from '../changes/znode-changes.js';
@@ -106,15 +106,15 @@ function* firstOfEachPath(entries: Iterable<Entry>): Generator<Entry> {
 
 /** Must be given all paths, in tree order. */
 class Builder {
-  readonly remarks = new Remarks();
+  readonly remarks = new ZnodeWarnings();
   hasZnodes = false;
   readonly #root: string;
   readonly #pastZxid: bigint;
   readonly #only: EarlierTree['only'];
   readonly #znodes: ZnodeChanges;
-  readonly #circumstances: Circumstances;
+  readonly #circumstances: DecisionContext;
   /** The servers forget the changes of TTL znodes earlier than others. */
-  readonly #ttlCircumstances: Circumstances;
+  readonly #ttlCircumstances: DecisionContext;
   readonly #skippedSequences: ReadonlyMap<number, boolean>;
   /** The position of the current path among the present persistent znodes. */
   #position = -1;
@@ -127,8 +127,8 @@ class Builder {
     { zxid: pastZxid, only }: EarlierTree,
     present: Snapshot,
     znodes: ZnodeChanges,
-    gap: Circumstances['gap'],
-    ttlGap: Circumstances['gap'],
+    gap: DecisionContext['gap'],
+    ttlGap: DecisionContext['gap'],
   ) {
     this.#root = present.root;
     this.#pastZxid = pastZxid;

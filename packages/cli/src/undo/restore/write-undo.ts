@@ -12,7 +12,7 @@ import type { LoggedChanges } from '../changes/logged-changes.js';
 import type { RecentChanges } from '../changes/recent-changes.js';
 import { requireRestored, requireSameWrites } from './conflict-checks.js';
 import { RescueFile } from './rescue-file.js';
-import { type Selection, undoLine } from '../selected-writes.js';
+import { type Selection, undoHint } from '../selected-writes.js';
 import type { EarlierTree, Target } from './target-tree.js';
 import { undoSteps } from './undo-steps.js';
 
@@ -42,7 +42,7 @@ export async function writeUndo(context: Context, undo: Undo): Promise<number> {
   const { recipes } = recent.znodes;
   const steps = undoSteps(target, present, recipes);
   const selection = past.only ?? { at };
-  const again = undoLine(context, root, selection, ...kept);
+  const again = undoHint(context, root, selection, ...kept);
   const rescue = new RescueFile(context, root, steps, recipes);
   let reversal: Selection | undefined;
   try {
@@ -90,7 +90,7 @@ export async function writeUndo(context: Context, undo: Undo): Promise<number> {
           : `Run ${again} again. It leaves all other writes.${rescue.hint}`,
     });
     await rescue.remove();
-    if (reversal !== undefined) output.note(`${undoLine(context, root, reversal)} undoes this`);
+    if (reversal !== undefined) output.note(`${undoHint(context, root, reversal)} undoes this`);
     return code;
   } catch (error) {
     await (error instanceof CommandError && error.exitCode === EXIT_UNKNOWN ? rescue.trim() : rescue.remove());

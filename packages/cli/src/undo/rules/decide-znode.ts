@@ -8,8 +8,8 @@ import {
   type ChangeContext,
   isBareContainer,
   type KeepLatest,
-  type Policy,
-  type Value,
+  type UndoPolicy,
+  type ZnodeValue,
   type ZnodeChange,
 } from '@zkl/client-sdk/internal';
 import type { Entry } from '../../transfer/entry.js';
@@ -41,7 +41,7 @@ export interface Versions {
 }
 
 /** What is the same for all paths. */
-export interface Circumstances {
+export interface DecisionContext {
   readonly presentZxid: bigint;
   /** The changes between these zxids, directly after the earlier state, are unknown. */
   readonly gap: { readonly after: bigint; readonly until: bigint } | undefined;
@@ -54,11 +54,11 @@ export interface Decision {
   /** It is in the target only if a descendant is. */
   readonly isOptional?: boolean;
   /** What returns at the path of a sibling, which is absolute. */
-  readonly moved?: readonly { readonly path: string; readonly data: Value }[];
+  readonly moved?: readonly { readonly path: string; readonly data: ZnodeValue }[];
   readonly remarks?: Iterable<Remark>;
 }
 
-export function decide(policy: Policy, versions: Versions, circumstances: Circumstances): Decision {
+export function decide(policy: UndoPolicy, versions: Versions, circumstances: DecisionContext): Decision {
   if (policy.kind === 'never') return { entry: versions.now };
   return policy.kind === 'rewind' ? rewind(versions) : keepLatest(policy, versions, circumstances);
 }
@@ -68,11 +68,11 @@ export function attributionOf(policy: KeepLatest, change: ZnodeChange, context: 
   return policy.attributionOf?.(change, context) ?? (change.type === 'created' || change.isExpiry ? 'recipe' : 'other');
 }
 
-export function isSameValue(a: Value, b: Value): boolean {
+export function isSameValue(a: ZnodeValue, b: ZnodeValue): boolean {
   return a && b ? Buffer.compare(a, b) === 0 : a === b;
 }
 
-const valueOf = (entry: Entry | undefined): Value => entry && (entry.data ?? null);
+const valueOf = (entry: Entry | undefined): ZnodeValue => entry && (entry.data ?? null);
 const lastDeleted = ({ changes }: Versions): Entry | undefined => changes.findLast(({ deleted }) => deleted)?.deleted;
 
 /** A bare container is no data: it is neither restored nor deleted for its own sake. */
@@ -87,12 +87,12 @@ function rewind(versions: Versions): Decision {
 }
 
 /** Replays the changes that stay, on top of the earlier state. */
-function keepLatest(policy: KeepLatest, versions: Versions, circumstances: Circumstances): Decision {
+function keepLatest(policy: KeepLatest, versions: Versions, circumstances: DecisionContext): Decision {
   const { path, past, now, isNamed, parentWrongSince } = versions;
   const { presentZxid } = circumstances;
   const start = afterGap(policy, versions, circumstances);
   const remarks = new Set<Remark>(start.isLost ? ['forgotten'] : []);
-  const moved: { path: string; data: Value }[] = [];
+  const moved: { path: string; data: ZnodeValue }[] = [];
   let { kept } = start;
   let isEarlier = past !== undefined;
   /** The last change that is attributed to nobody, unless a later one has settled the matter. */
@@ -151,8 +151,8 @@ function keepLatest(policy: KeepLatest, versions: Versions, circumstances: Circu
 function afterGap(
   policy: KeepLatest,
   { path, past, now, changes, isNamed }: Versions,
-  circumstances: Circumstances,
-): { readonly kept: Value; readonly isLost?: boolean; readonly isRaised?: boolean } {
+  circumstances: DecisionContext,
+): { readonly kept: ZnodeValue; readonly isLost?: boolean; readonly isRaised?: boolean } {
   const { gap, presentZxid } = circumstances;
   const before = valueOf(past);
   if (gap === undefined) return { kept: before };
@@ -166,7 +166,7 @@ function afterGap(
   const zxid = first ? undefined : now?.mzxid;
   const unlisted = { zxid, next: first, write: [], followsEphemeral: false, isExpiry: false, extent: undefined };
   const context = { attributionOf: circumstances.attributionOf, isEarlier: true, isNamed };
-  const attributionAfter = (kept: Value): Attribution =>
+  const attributionAfter = (kept: ZnodeValue): Attribution =>
     attributionOf(policy, { type: 'set', path, before, after, ...unlisted }, { ...context, kept });
   if (isFixed && isSameZnode && attributionAfter(before) !== 'unknown') return { kept: before };
   if (isSameZnode && attributionAfter(before) === 'recipe') return { kept: after };

@@ -1,4 +1,4 @@
-import { isBareContainer, type KeepLatest, type Policy, REWIND } from '@zkl/client-sdk/internal';
+import { isBareContainer, type KeepLatest, type UndoPolicy } from '@zkl/client-sdk/internal';
 import { type Entry, parentOf } from '../../transfer/entry.js';
 import { RECIPES } from '../../transfer/mark-recipes.js';
 
@@ -21,8 +21,8 @@ export class RecipeZnodes {
   readonly #root: string;
   /** Each layout, with the paths that it has marked. A path keeps its first mark. */
   readonly #layouts = RECIPES.map(({ layout }) => {
-    const marks = new Map<string, Policy>();
-    const mark = (path: string, policy: Policy): void => void (marks.has(path) || marks.set(path, policy));
+    const marks = new Map<string, UndoPolicy>();
+    const mark = (path: string, policy: UndoPolicy): void => void (marks.has(path) || marks.set(path, policy));
     return { layout, marks, mark };
   });
   readonly #containers = new Set<string>();
@@ -44,7 +44,7 @@ export class RecipeZnodes {
     this.#lowestNumbers.set(parent, Math.min(Number(number), this.#lowestNumbers.get(parent) ?? Infinity));
   }
 
-  policyOf(path: string): Policy {
+  policyOf(path: string): UndoPolicy {
     let overlay: KeepLatest | undefined;
     for (const { marks } of this.#layouts) {
       const policy = marks.get(path);
@@ -52,7 +52,7 @@ export class RecipeZnodes {
       if (policy.kind !== 'latest' || !policy.isOverlay) return overlaid(overlay, policy);
       if (path !== this.#root) overlay = policy;
     }
-    return this.isSequential(path) ? overlaid(overlay, SEQUENTIAL) : (overlay ?? REWIND);
+    return this.isSequential(path) ? overlaid(overlay, SEQUENTIAL) : (overlay ?? { kind: 'rewind' });
   }
 
   /** Whether the root goes back in time only because the user has named it. */
@@ -88,7 +88,7 @@ export class RecipeZnodes {
   }
 }
 
-function overlaid(overlay: KeepLatest | undefined, base: Policy): Policy {
+function overlaid(overlay: KeepLatest | undefined, base: UndoPolicy): UndoPolicy {
   if (overlay === undefined || base.kind !== 'latest') return base;
   return {
     ...base,

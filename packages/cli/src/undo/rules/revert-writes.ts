@@ -1,7 +1,7 @@
 /** `undo --to` and `--by`: takes back some writes, and leaves all others. */
-import { isBareContainer, type Policy } from '@zkl/client-sdk/internal';
+import { isBareContainer, type UndoPolicy } from '@zkl/client-sdk/internal';
 import { type Entry, isSameData } from '../../transfer/entry.js';
-import { type Change, type Circumstances, decide, type Decision, type Versions } from './decide-znode.js';
+import { type Change, type DecisionContext, decide, type Decision, type Versions } from './decide-znode.js';
 import { isSelected, type Selection } from '../selected-writes.js';
 
 /** What happens to one znode, and from which of its versions that follows. */
@@ -11,7 +11,12 @@ export interface Reverted {
 }
 
 /** Like `decide`, but only the selected changes are taken back. */
-export function revert(selection: Selection, policy: Policy, all: Versions, circumstances: Circumstances): Reverted {
+export function revert(
+  selection: Selection,
+  policy: UndoPolicy,
+  all: Versions,
+  circumstances: DecisionContext,
+): Reverted {
   const { changes, now, isNamed } = all;
   const start = changes.findIndex((change) => isSelected(selection, change));
   // A holder may have read the value that goes back, so its token is raised as in any `undo`.

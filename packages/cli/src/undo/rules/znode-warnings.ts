@@ -41,7 +41,7 @@ const NOTES = {
 export type Remark = keyof typeof LOSSES | keyof typeof NOTES;
 
 /** Collects the remarks about each path. */
-export class Remarks {
+export class ZnodeWarnings {
   /** The paths with a remark that makes the result incomplete. */
   readonly losses = new Set<string>();
   readonly #paths = new Map<string, Examples>();

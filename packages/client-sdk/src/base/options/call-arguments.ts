@@ -1,5 +1,5 @@
 import { misplacedArgument } from '@zkl/wire/internal';
-import { badArguments, onlyKnown, show } from './validate.js';
+import { badArguments, onlyKnown, describeValue } from './validate.js';
 
 /**
  * Rejects unknown options and an invalid signal.
@@ -9,11 +9,11 @@ import { badArguments, onlyKnown, show } from './validate.js';
  */
 export function checkCallOptions(call: string, options: unknown, names: readonly string[]): void {
   if (typeof options !== 'object' || options === null)
-    throw badArguments(`The options of ${call} must be an object, got ${show(options)}`);
+    throw badArguments(`The options of ${call} must be an object, got ${describeValue(options)}`);
   onlyKnown(call, options, ['signal', 'timeoutMs', ...names]);
   const { signal } = options as { readonly signal?: Partial<AbortSignal> | null };
   if (signal !== undefined && typeof signal?.addEventListener !== 'function') {
-    throw badArguments(`Invalid signal for ${call}: ${show(signal)}`, 'Pass an AbortSignal');
+    throw badArguments(`Invalid signal for ${call}: ${describeValue(signal)}`, 'Pass an AbortSignal');
   }
 }
 
@@ -45,7 +45,7 @@ export function checkTryArguments(call: string, options: object, extra: unknown)
  */
 export function checkClient(call: string, client: unknown, method?: string): void {
   if (typeof client !== 'object' || client === null || (method !== undefined && !(method in client)))
-    throw badArguments(`Invalid client for ${call}: ${show(client)}`, 'Pass the client as the first argument');
+    throw badArguments(`Invalid client for ${call}: ${describeValue(client)}`, 'Pass the client as the first argument');
 }
 
 /**

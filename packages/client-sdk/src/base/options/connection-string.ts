@@ -1,7 +1,7 @@
 import { mayHoldSecret } from '@zkl/wire/internal';
 import type { ClientOptions } from '../api/client-options.js';
 import { nameAddress, parseEndpoint } from './endpoint-address.js';
-import { badArguments, show } from './validate.js';
+import { badArguments, describeValue } from './validate.js';
 
 /** The maximum length of a connection string. */
 const CHARS_MAX = 16_384;
@@ -99,7 +99,7 @@ function parseServers(text: string): { readonly endpoints: readonly string[]; re
   const other = isOnce ? undefined : roots.find((each) => each !== root);
   if (other !== undefined) {
     throw badArguments(
-      `The connection string has different roots${text.includes('@') ? '' : `: ${show(other)} and ${show(root)}`}`,
+      `The connection string has different roots${text.includes('@') ? '' : `: ${describeValue(other)} and ${describeValue(root)}`}`,
       'Write the root once, after the last server',
     );
   }
@@ -114,7 +114,7 @@ function parseQuery(query: string): Record<string, number | boolean> {
       // The query may be a bare key, or the end of a password.
       const isQuoted = value !== '' && !query.includes('@') && !mayHoldSecret(name);
       throw badArguments(
-        `The connection string has the unknown option ${isQuoted ? show(name) : `at position ${Object.keys(options).length + 1}`}`,
+        `The connection string has the unknown option ${isQuoted ? describeValue(name) : `at position ${Object.keys(options).length + 1}`}`,
         `Valid options: ${[...QUERY.keys()].join(', ')}`,
       );
     }
@@ -130,7 +130,7 @@ export function parseValue(name: string, kind: Kind, value: string): number | bo
   if (kind === 'boolean' && /^(?:true|false)$/i.test(value)) return value.toLowerCase() === 'true';
   const expected = kind === 'number' ? 'an integer' : 'true or false';
   throw badArguments(
-    `The connection string sets ${name} to ${mayHoldSecret(value) ? 'an invalid value' : show(value)}`,
+    `The connection string sets ${name} to ${mayHoldSecret(value) ? 'an invalid value' : describeValue(value)}`,
     `Use ${expected}`,
   );
 }

@@ -1,5 +1,5 @@
 import { mayHoldSecret } from '@zkl/wire/internal';
-import { badArguments, show } from './validate.js';
+import { badArguments, describeValue } from './validate.js';
 import { isClusterName, serviceNameOf } from './service-name.js';
 
 /** The maximum length of an endpoint. */
@@ -50,7 +50,7 @@ export function parseEndpoint(given: string, protocol: 'http:' | 'https:' = 'htt
 export function nameAddress(list: readonly unknown[], index = 0): string {
   const address = list[index];
   if (typeof address !== 'string' || !list.some((each) => typeof each === 'string' && mayHoldSecret(each)))
-    return show(address);
+    return describeValue(address);
   const server = /^[^=]*(@[\w.-]+:\d{1,5})$/.exec(address)?.[1];
   return `Address ${index + 1}${server === undefined ? '' : ` (…${server})`}`;
 }

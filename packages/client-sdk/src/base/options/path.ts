@@ -1,5 +1,5 @@
 import { findPathProblem } from '@zkl/wire';
-import { badArguments, show } from './validate.js';
+import { badArguments, describeValue } from './validate.js';
 
 /**
  * Validates a path by the server's rules before it is sent.
@@ -9,8 +9,8 @@ import { badArguments, show } from './validate.js';
  * @throws {@link BadArgumentsError}
  */
 export function requirePath(path: unknown, prefix = false): string {
-  if (typeof path !== 'string') throw badArguments(`Invalid path: ${show(path)}`, 'Pass a string');
+  if (typeof path !== 'string') throw badArguments(`Invalid path: ${describeValue(path)}`, 'Pass a string');
   const problem = findPathProblem(path, prefix);
   if (problem === undefined) return path;
-  throw badArguments(`The path ${show(path)} ${problem}`, undefined, path);
+  throw badArguments(`The path ${describeValue(path)} ${problem}`, undefined, path);
 }

@@ -1,5 +1,5 @@
 import type { ReadOptions } from '../api/call-options.js';
-import { badArguments, show } from './validate.js';
+import { badArguments, describeValue } from './validate.js';
 
 /** The names of {@link ReadOptions}. */
 export const READ_OPTION_NAMES = ['consistency', 'atLeast'];
@@ -7,5 +7,5 @@ export const READ_OPTION_NAMES = ['consistency', 'atLeast'];
 /** @throws {@link BadArgumentsError} */
 export function checkConsistency({ consistency }: ReadOptions): void {
   if (consistency === undefined || consistency === 'linearizable' || consistency === 'local') return;
-  throw badArguments(`Invalid consistency: ${show(consistency)}`, "Pass 'linearizable' or 'local'");
+  throw badArguments(`Invalid consistency: ${describeValue(consistency)}`, "Pass 'linearizable' or 'local'");
 }

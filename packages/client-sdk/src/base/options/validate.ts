@@ -6,24 +6,24 @@ export function badArguments(message: string, hint?: string, path?: string): Zkl
 }
 
 /** Validates an optional integer within a range. @throws {@link BadArgumentsError} */
-export function wholeNumber(name: string, value: unknown, least: number, most: number, fallback: number): number {
+export function integerOption(name: string, value: unknown, least: number, most: number, fallback: number): number {
   if (value === undefined) return fallback;
   if (typeof value === 'number' && Number.isInteger(value) && value >= least && value <= most) return value;
-  throw badArguments(`Invalid ${name}: ${show(value)}`, `Pass an integer from ${least} to ${most}`);
+  throw badArguments(`Invalid ${name}: ${describeValue(value)}`, `Pass an integer from ${least} to ${most}`);
 }
 
 /** Validates an optional boolean. @throws {@link BadArgumentsError} */
 export function flag(name: string, value: unknown, fallback: boolean): boolean {
   if (value === undefined) return fallback;
   if (typeof value === 'boolean') return value;
-  throw badArguments(`Invalid ${name}: ${show(value)}`, 'Pass true or false');
+  throw badArguments(`Invalid ${name}: ${describeValue(value)}`, 'Pass true or false');
 }
 
 /** Validates an optional zxid, which defaults to 0n. @throws {@link BadArgumentsError} */
 export function zxid(name: string, value: unknown): bigint {
   if (value === undefined) return 0n;
   if (typeof value === 'bigint' && value >= 0n && value < 1n << 64n) return value;
-  throw badArguments(`Invalid ${name}: ${show(value)}`, 'Pass the zxid of a result, a bigint');
+  throw badArguments(`Invalid ${name}: ${describeValue(value)}`, 'Pass the zxid of a result, a bigint');
 }
 
 /**
@@ -34,12 +34,12 @@ export function zxid(name: string, value: unknown): bigint {
 export function onlyKnown(what: string, given: object, known: readonly string[]): void {
   for (const name of Object.keys(given)) {
     if (!known.includes(name))
-      throw badArguments(`${what} has no option ${show(name)}`, `Valid options: ${known.join(', ')}`);
+      throw badArguments(`${what} has no option ${describeValue(name)}`, `Valid options: ${known.join(', ')}`);
   }
 }
 
 /** Formats a value for an error message: short, and on one line. */
-export function show(value: unknown): string {
+export function describeValue(value: unknown): string {
   if (typeof value === 'bigint') return `${value}n`;
   if (typeof value === 'function') return 'a function';
   if (Array.isArray(value)) return `an array of length ${value.length}`;

@@ -1,7 +1,7 @@
 /**
  * Turns a synchronous exception of `call` into a rejection, so that all errors arrive the same way.
  */
-export function attempt<T>(call: () => Promise<T>): Promise<T> {
+export function promiseTry<T>(call: () => Promise<T>): Promise<T> {
   try {
     return call();
   } catch (error) {

@@ -6,7 +6,7 @@
  */
 import { isZklError, makeError } from '../api/zkl-error.js';
 import { ifPermitted } from '../runtime/if-permitted.js';
-import { show } from '../options/validate.js';
+import { describeValue } from '../options/validate.js';
 import { redactAddresses, redactStack } from './redact-addresses.js';
 import { redactCommands } from './redact-commands.js';
 
@@ -25,7 +25,7 @@ export function errorText(error: unknown, depth = 0): string {
   if (cause === undefined || depth > 1) return messageOf(error);
   const causeText = errorText(cause, depth + 1);
   // got gives its HTTP errors an empty object as their cause.
-  return causeText === show({}) ? messageOf(error) : `${messageOf(error)}: ${causeText}`;
+  return causeText === describeValue({}) ? messageOf(error) : `${messageOf(error)}: ${causeText}`;
 }
 
 /** The message of a thrown value, or else its code or a description. */
@@ -53,13 +53,13 @@ export function wholeMessageOf(error: unknown): string {
 function describe(error: unknown, prepare: (field: unknown) => unknown): string {
   const fields = Object(error) as Fields;
   const text = [error, fields['message'], fields['code']].find((each) => typeof each === 'string' && each !== '');
-  if (text !== undefined || fields !== error) return (text as string | undefined) ?? show(error);
+  if (text !== undefined || fields !== error) return (text as string | undefined) ?? describeValue(error);
   const summary = SUMMARY_FIELDS.flatMap((name) => {
     const value = (fields[name] as Fields | undefined)?.['message'] ?? fields[name];
-    return isScalar(value) ? `${name} ${show(prepare(value))}` : [];
+    return isScalar(value) ? `${name} ${describeValue(prepare(value))}` : [];
   });
   const parts = summary.length > 0 ? summary : Object.keys(fields).slice(0, LISTED_MAX);
-  return parts.length > 0 ? `${show(error)} with ${parts.join(', ')}` : show(error);
+  return parts.length > 0 ? `${describeValue(error)} with ${parts.join(', ')}` : describeValue(error);
 }
 
 /** A copy of a thrown value that any logger may print whole. */

@@ -4,10 +4,10 @@ import { toClusterMembers, toIdentity, toServerStatus } from '../../engine/codec
 import { isZklError } from '../../base/api/zkl-error.js';
 import type { CallOptions } from '../../base/api/call-options.js';
 import { requireServerId, requireTimeout } from '../../engine/shared/resolve-options.js';
-import { badArguments, onlyKnown, show, wholeNumber } from '../../base/options/validate.js';
+import { badArguments, onlyKnown, describeValue, integerOption } from '../../base/options/validate.js';
 import { requireEndpoint } from '../../base/options/endpoint-address.js';
 import type { Endpoint } from '../../engine/cluster/endpoint.js';
-import type { Question } from '../../engine/cluster/unary-request.js';
+import type { UnaryRequest } from '../../engine/cluster/unary-request.js';
 import { refuseArguments, checkArguments, checkCallOptions, copyOptions } from '../../base/options/call-arguments.js';
 import type { Identity } from '../../base/api/credentials.js';
 import type { ClusterApi } from '../api/client.js';
@@ -78,7 +78,8 @@ export class Cluster implements ClusterApi {
   async removeMembers(serverIds: readonly number[], options: CallOptions = {}, extra?: unknown): Promise<void> {
     checkArguments('removeMembers(serverIds, options)', options, extra);
     checkCallOptions('cluster.removeMembers', options, []);
-    if (!Array.isArray(serverIds)) throw badArguments(`Invalid server ids: ${show(serverIds)}`, 'Pass an array');
+    if (!Array.isArray(serverIds))
+      throw badArguments(`Invalid server ids: ${describeValue(serverIds)}`, 'Pass an array');
     const asked = { serverIds: Array.from(serverIds, (id: number) => requireServerId('serverId', id)) };
     return this.#clusterAccess.read(
       { method: removeMembers, isNew: true, write: 'idempotent', request: () => asked, result: () => undefined },
@@ -109,7 +110,7 @@ export class Cluster implements ClusterApi {
     checkArguments('planLevel(plan, options)', options, extra);
     checkCallOptions('cluster.planLevel', options, []);
     if (!Object.hasOwn(LEVEL_PLANS, plan))
-      throw badArguments(`Invalid feature level plan: ${show(plan)}`, 'Pass wait, now or hold');
+      throw badArguments(`Invalid feature level plan: ${describeValue(plan)}`, 'Pass wait, now or hold');
     const request = () => ({ plan: LEVEL_PLANS[plan] });
     return this.#clusterAccess.read(
       { method: planLevel, route: LEADER, write: 'idempotent', request, result: toClusterLevel },
@@ -130,7 +131,7 @@ export class Cluster implements ClusterApi {
     onlyKnown('the limits', limits, ['valueBytesMax', 'sessionsMax']);
     const { valueBytesMax, sessionsMax } = limits;
     const asked = { valueBytesMax, sessionsMax };
-    for (const [name, limit] of Object.entries(asked)) wholeNumber(name, limit, 1, Number.MAX_SAFE_INTEGER, 1);
+    for (const [name, limit] of Object.entries(asked)) integerOption(name, limit, 1, Number.MAX_SAFE_INTEGER, 1);
     const request = () => ({
       ...(valueBytesMax !== undefined && { valueBytesMax: BigInt(valueBytesMax) }),
       ...(sessionsMax !== undefined && { sessionsMax: BigInt(sessionsMax) }),
@@ -144,7 +145,7 @@ export class Cluster implements ClusterApi {
   /** Asks the server that the options name, once, or else any server. */
   async #askServer<I extends DescMessage, O extends DescMessage, T>(
     name: string,
-    question: Question<I, O, T>,
+    question: UnaryRequest<I, O, T>,
     options: StatusOptions,
   ): Promise<T> {
     checkCallOptions(name, options, ['endpoint', 'serverId']);

@@ -4,12 +4,12 @@ import type { GetResult } from '../../base/api/results.js';
 import { isZklError, makeError } from '../../base/api/zkl-error.js';
 import type { Caller } from '../../engine/caller.js';
 import type { Endpoint } from '../../engine/cluster/endpoint.js';
-import { GarbledReply, requireHeader } from '../../engine/cluster/unary-request.js';
+import { MalformedReply, requireHeader } from '../../engine/cluster/unary-request.js';
 import { decodeText, ownBytes } from '../../engine/codec/data.js';
 import { toStat } from '../../engine/codec/results.js';
 import { toWireStat } from '../../engine/codec/wire-stat.js';
 import { requirePath } from '../../base/options/path.js';
-import { badArguments, wholeNumber, zxid } from '../../base/options/validate.js';
+import { badArguments, integerOption, zxid } from '../../base/options/validate.js';
 import { checkCallOptions } from '../../base/options/call-arguments.js';
 import { checkConsistency, READ_OPTION_NAMES } from '../../base/options/read-options.js';
 
@@ -30,7 +30,7 @@ interface Wanted {
 export async function readHistory(caller: Caller, path: string, options: HistoryOptions): Promise<ZnodeHistory> {
   checkCallOptions('history', options, [...READ_OPTION_NAMES, 'until', 'limit']);
   const until = options.until === undefined ? undefined : zxid('until', options.until);
-  const limit = wholeNumber('limit', options.limit, 1, LIMIT_MAX, LIMIT_DEFAULT);
+  const limit = integerOption('limit', options.limit, 1, LIMIT_MAX, LIMIT_DEFAULT);
   return readVersions(caller, path, { until, limit }, options, ({ more, versions }) => {
     const last = versions.at(-1);
     // The result is complete if it reaches back to the creation of the znode.
@@ -165,7 +165,7 @@ function toHistory({ header, versions, more, rememberedAfterZxid }: GetHistoryRe
   const { zxid: applied, serverId, leaderId } = requireHeader(header);
   const zxids = versions.map((version) => version.zxid);
   if (zxids.some((each, index) => index > 0 && each >= zxids[index - 1]!))
-    throw new GarbledReply('The versions in the reply are out of order');
+    throw new MalformedReply('The versions in the reply are out of order');
   return {
     ...{ zxid: applied, serverId, leaderId, more, rememberedAfter: rememberedAfterZxid },
     versions: versions.map(toVersion),

@@ -1,11 +1,11 @@
 import { type Reply, type SingleQuery, type SingleReply } from '@zkl/wire';
 import { expectKind, toChildrenPage, toExistsResult, toGetResult } from '../../engine/codec/results.js';
 import { toBigint } from '../../base/zxid.js';
-import { GarbledReply } from '../../engine/cluster/unary-request.js';
+import { MalformedReply } from '../../engine/cluster/unary-request.js';
 import { refusalText } from '../../transport/errors/refusal-text.js';
 import { makeError } from '../../base/api/zkl-error.js';
 import { requirePath } from '../../base/options/path.js';
-import { badArguments, show } from '../../base/options/validate.js';
+import { badArguments, describeValue } from '../../base/options/validate.js';
 import type { Origin } from '../../engine/shared/operation.js';
 import { checkCallOptions } from '../../base/options/call-arguments.js';
 import type { Caller } from '../../engine/caller.js';
@@ -24,7 +24,8 @@ export function multiRead<const R extends readonly MultiReadItem[]>(
   options: ReadCallOptions,
 ): Promise<MultiReadResult<R>> {
   checkCallOptions('multiRead', options, READ_OPTION_NAMES);
-  if (!Array.isArray(reads)) throw badArguments(`Invalid reads for multiRead: ${show(reads)}`, 'Pass an array');
+  if (!Array.isArray(reads))
+    throw badArguments(`Invalid reads for multiRead: ${describeValue(reads)}`, 'Pass an array');
   if (reads.length > READS_MAX) {
     throw badArguments(`multiRead was given ${reads.length} reads`, `Pass at most ${READS_MAX} at a time`);
   }
@@ -51,7 +52,7 @@ function toResult<R extends readonly MultiReadItem[]>(
   queries: readonly SingleQuery[],
 ): MultiReadResult<R> {
   const { answers, zxid } = expectKind(reply, 'multi');
-  if (answers.length !== queries.length) throw new GarbledReply('The reply does not have one result per read');
+  if (answers.length !== queries.length) throw new MalformedReply('The reply does not have one result per read');
   const told = answers.map((answer, index) => toAnswer(caller, answer, origin, queries[index]!));
   return { answers: told as unknown as MultiReadResult<R>['answers'], zxid: toBigint(zxid), ...origin };
 }
@@ -71,5 +72,5 @@ function toAnswer(
   if (query.kind === 'get') return { kind: 'node', node: toGetResult(answer, origin) };
   if (query.kind === 'exists') return { kind: 'exists', stat: toExistsResult(answer) };
   if (query.kind === 'children') return { kind: 'children', page: toChildrenPage(answer, origin, query) };
-  throw new GarbledReply('A result in the reply does not match the kind of its read');
+  throw new MalformedReply('A result in the reply does not match the kind of its read');
 }

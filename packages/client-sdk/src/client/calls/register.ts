@@ -1,8 +1,8 @@
 import { encodeData } from '../../engine/codec/data.js';
 import { toRegisterGuessResult, toRegisterReadResult, toRegisterWriteResult } from '../../engine/codec/results.js';
 import type { CallOptions } from '../../base/api/call-options.js';
-import { badArguments, show } from '../../base/options/validate.js';
-import { attempt } from '../../base/promises/promise-try.js';
+import { badArguments, describeValue } from '../../base/options/validate.js';
+import { promiseTry } from '../../base/promises/promise-try.js';
 import { checkArguments, checkCallOptions } from '../../base/options/call-arguments.js';
 import type { Caller } from '../../engine/caller.js';
 import type { ReadCallOptions } from '../../base/api/call-options.js';
@@ -22,7 +22,7 @@ export class Register implements RegisterApi {
   }
 
   write(value: Uint8Array | string, options: CallOptions = {}, extra?: unknown): Promise<RegisterWriteResult> {
-    return attempt(() => {
+    return promiseTry(() => {
       checkArguments('write(value, options)', options, extra);
       checkCallOptions('register.write', options, []);
       const bytes = this.#encode(value);
@@ -32,7 +32,7 @@ export class Register implements RegisterApi {
   }
 
   read(options: ReadCallOptions = {}, extra?: unknown): Promise<RegisterReadResult> {
-    return attempt(() => {
+    return promiseTry(() => {
       checkArguments('read(options)', options, extra);
       checkCallOptions('register.read', options, READ_OPTION_NAMES);
       return this.#caller.read({ kind: 'register' }, REGISTER_PATH, toRegisterReadResult, options);
@@ -40,7 +40,7 @@ export class Register implements RegisterApi {
   }
 
   guess(value: Uint8Array | string, options: CallOptions = {}, extra?: unknown): Promise<RegisterGuessResult> {
-    return attempt(() => {
+    return promiseTry(() => {
       checkArguments('guess(value, options)', options, extra);
       checkCallOptions('register.guess', options, []);
       const bytes = this.#encode(value);
@@ -51,7 +51,8 @@ export class Register implements RegisterApi {
 
   #encode(value: Uint8Array | string): Uint8Array {
     const bytes = encodeData(value ?? null, this.#caller.clusterAccess.options.messageBytesMax, REGISTER_PATH);
-    if (bytes === undefined) throw badArguments(`Invalid value: ${show(value)}`, 'Pass a string or a Uint8Array');
+    if (bytes === undefined)
+      throw badArguments(`Invalid value: ${describeValue(value)}`, 'Pass a string or a Uint8Array');
     return bytes;
   }
 }

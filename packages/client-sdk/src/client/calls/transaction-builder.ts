@@ -8,7 +8,7 @@ import {
   type TransactionOperation,
 } from '@zkl/wire';
 import { IMPLICIT_MARKER } from '@zkl/wire/internal';
-import { attempt } from '../../base/promises/promise-try.js';
+import { promiseTry } from '../../base/promises/promise-try.js';
 import { isImplicitContainer } from '../../base/call-markers/implicit-container.js';
 import { checkArguments, checkCallOptions } from '../../base/options/call-arguments.js';
 import { INTERNALS, type Internals } from '../internals.js';
@@ -22,7 +22,7 @@ import { refusalText } from '../../transport/errors/refusal-text.js';
 import { makeError } from '../../base/api/zkl-error.js';
 import type { CallOptions } from '../../base/api/call-options.js';
 import { requirePath } from '../../base/options/path.js';
-import { badArguments, flag, onlyKnown, show, wholeNumber, zxid } from '../../base/options/validate.js';
+import { badArguments, flag, onlyKnown, describeValue, integerOption, zxid } from '../../base/options/validate.js';
 import type { Origin } from '../../engine/shared/operation.js';
 import type {
   Condition,
@@ -123,7 +123,7 @@ export class TransactionBuilder implements Transaction {
     return this.#add({
       kind: 'advanceSequence',
       path: this.#rooted(path),
-      next: wholeNumber('next', next, 0, SEQUENCE_MAX, 0),
+      next: integerOption('next', next, 0, SEQUENCE_MAX, 0),
     });
   }
 
@@ -136,7 +136,7 @@ export class TransactionBuilder implements Transaction {
   }
 
   commit(options: CallOptions = {}, extra?: unknown): Promise<TransactionResult> {
-    return attempt(() => {
+    return promiseTry(() => {
       checkArguments('commit(options)', options, extra);
       return this.run(options).then((result) => this.#requireCommitted(result));
     });
@@ -171,7 +171,7 @@ export class TransactionBuilder implements Transaction {
   }
 
   run(options: CallOptions = {}, extra?: unknown): Promise<TransactionResult> {
-    return attempt(() => this.#send(options, extra));
+    return promiseTry(() => this.#send(options, extra));
   }
 
   #send(options: CallOptions, extra: unknown): Promise<TransactionResult> {
@@ -224,7 +224,7 @@ export class TransactionBuilder implements Transaction {
     switch (target) {
       case 'version':
       case 'cversion':
-        return { path, operator, target, operand: wholeNumber(target, operand, -0x8000_0000, 0x7fff_ffff, 0) };
+        return { path, operator, target, operand: integerOption(target, operand, -0x8000_0000, 0x7fff_ffff, 0) };
       case 'czxid':
       case 'mzxid':
         return { path, operator, target, operand: toZxid(zxid(target, operand)) };
@@ -234,7 +234,7 @@ export class TransactionBuilder implements Transaction {
         return { path, operator, target, operand: flag(target, operand, true) };
       default:
         throw badArguments(
-          `Unknown comparison field ${show(target)}`,
+          `Unknown comparison field ${describeValue(target)}`,
           'Valid fields: version, cversion, czxid, mzxid, value, exists',
         );
     }

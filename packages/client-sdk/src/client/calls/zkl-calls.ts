@@ -11,7 +11,7 @@ import { openMirror } from '../watch/mirror.js';
 import type { Mirror, MirrorOptions } from '../../base/api/mirror.js';
 import type { Watch, WatchOptions } from '../../base/api/watch.js';
 import { ZklWatch } from '../watch/zkl-watch.js';
-import { attempt } from '../../base/promises/promise-try.js';
+import { promiseTry } from '../../base/promises/promise-try.js';
 import type { Caller } from '../../engine/caller.js';
 import type { GetOptions, HistoryOptions, ZnodeHistory } from '../../base/api/history.js';
 import { getZnodeAt, readHistory } from './history.js';
@@ -64,9 +64,9 @@ import {
   toQuotaSetResult,
   toSetResult,
 } from '../../engine/codec/results.js';
-import { badArguments, flag, onlyKnown, show, wholeNumber, zxid } from '../../base/options/validate.js';
+import { badArguments, flag, onlyKnown, describeValue, integerOption, zxid } from '../../base/options/validate.js';
 import type { Origin } from '../../engine/shared/operation.js';
-import { INTERNALS, REVEAL, type Internals, type Revealing } from '../internals.js';
+import { INTERNALS, ON_INTERNALS, type Internals, type OnInternalsOption } from '../internals.js';
 
 const CHILDREN_OPTION_NAMES = [...READ_OPTION_NAMES, 'withStat', 'withData', 'pageSize', 'startAfter'];
 
@@ -82,10 +82,10 @@ export abstract class ZklCalls implements Calls {
   abstract readonly [INTERNALS]: Internals;
 
   create(path: string, data?: DataInput, options: CreateOptions = {}, extra?: unknown): Promise<CreateResult> {
-    return attempt(() => {
+    return promiseTry(() => {
       checkArguments('create(path, data, options)', options, extra);
       checkCallOptions('create', options, ['sequential', 'mode', 'ttlMs', 'ifAbsent', 'parents']);
-      (options as Revealing)[REVEAL]?.(this[INTERNALS]);
+      (options as OnInternalsOption)[ON_INTERNALS]?.(this[INTERNALS]);
       const { mode, ttlMs } = resolveCreateMode(options);
       requireSessionFor(this.caller, mode, path);
       requirePath(path, isSequential(mode));
@@ -117,12 +117,12 @@ export abstract class ZklCalls implements Calls {
   history(path: string, options: HistoryOptions = {}, extra?: unknown): Promise<ZnodeHistory> {
     return (
       refuseArguments('history(path, options)', options, extra) ??
-      attempt(() => readHistory(this.caller, path, options))
+      promiseTry(() => readHistory(this.caller, path, options))
     );
   }
 
   set(path: string, data: DataInput, options: ConditionalWriteOptions = {}, extra?: unknown): Promise<SetResult> {
-    return attempt(() => {
+    return promiseTry(() => {
       checkArguments('set(path, data, options)', options, extra);
       checkCallOptions('set', options, ['version', 'mzxid']);
       requirePath(path);
@@ -134,7 +134,7 @@ export abstract class ZklCalls implements Calls {
   }
 
   put(path: string, data: DataInput, options: PutOptions = {}, extra?: unknown): Promise<PutResult> {
-    return attempt(() => {
+    return promiseTry(() => {
       checkArguments('put(path, data, options)', options, extra);
       checkCallOptions('put', options, ['ttlMs']);
       const { ttlMs } = resolveCreateMode({ ttlMs: options.ttlMs });
@@ -146,7 +146,7 @@ export abstract class ZklCalls implements Calls {
   }
 
   delete(path: string, options: ConditionalWriteOptions = {}, extra?: unknown): Promise<WriteResult> {
-    return attempt(() => {
+    return promiseTry(() => {
       checkArguments('delete(path, options)', options, extra);
       checkCallOptions('delete', options, ['version', 'mzxid']);
       requirePath(path);
@@ -161,7 +161,7 @@ export abstract class ZklCalls implements Calls {
     options: ConditionalWriteOptions = {},
     extra?: unknown,
   ): Promise<DeleteRecursiveResult> {
-    return attempt(() => {
+    return promiseTry(() => {
       checkArguments('deleteRecursive(path, options)', options, extra);
       checkCallOptions('deleteRecursive', options, ['version', 'mzxid']);
       requirePath(path);
@@ -184,7 +184,7 @@ export abstract class ZklCalls implements Calls {
   }
 
   listChildren(path: string, options: ChildrenOptions = {}, extra?: unknown): Promise<ChildrenPage> {
-    return attempt(() => {
+    return promiseTry(() => {
       checkArguments('listChildren(path, options)', options, extra);
       checkCallOptions('listChildren', options, CHILDREN_OPTION_NAMES);
       const query = childrenQuery(path, options);
@@ -210,15 +210,15 @@ export abstract class ZklCalls implements Calls {
   }
 
   setQuota(path: string, quota: Quota | null, options: CallOptions = {}, extra?: unknown): Promise<WriteResult> {
-    return attempt(() => {
+    return promiseTry(() => {
       checkArguments('setQuota(path, quota, options)', options, extra);
       checkCallOptions('setQuota', options, []);
       requirePath(path);
       if (quota !== null) {
         if (typeof quota !== 'object')
-          throw badArguments(`Invalid quota: ${show(quota)}`, 'Pass an object of limits, or null');
+          throw badArguments(`Invalid quota: ${describeValue(quota)}`, 'Pass an object of limits, or null');
         onlyKnown('the quota', quota, ['countSoft', 'countHard', 'bytesSoft', 'bytesHard']);
-        for (const [name, bound] of Object.entries(quota)) wholeNumber(name, bound, 0, Number.MAX_SAFE_INTEGER, 0);
+        for (const [name, bound] of Object.entries(quota)) integerOption(name, bound, 0, Number.MAX_SAFE_INTEGER, 0);
       }
       return this.caller.write(
         { kind: 'setQuota', path: this.caller.rooted(path), quota },
@@ -241,7 +241,7 @@ export abstract class ZklCalls implements Calls {
   ): Promise<MultiReadResult<R>> {
     return (
       refuseArguments('multiRead(reads, options)', options, extra) ??
-      attempt(() => multiRead(this.caller, reads, options))
+      promiseTry(() => multiRead(this.caller, reads, options))
     );
   }
 
@@ -252,7 +252,8 @@ export abstract class ZklCalls implements Calls {
 
   mirror(path: string, options: MirrorOptions = {}, extra?: unknown): Promise<Mirror> {
     return (
-      refuseArguments('mirror(path, options)', options, extra) ?? attempt(() => openMirror(this.caller, path, options))
+      refuseArguments('mirror(path, options)', options, extra) ??
+      promiseTry(() => openMirror(this.caller, path, options))
     );
   }
 
@@ -266,7 +267,7 @@ export abstract class ZklCalls implements Calls {
     toResult: (reply: Reply, origin: Origin) => T,
     options: ReadCallOptions,
   ): Promise<T> {
-    return attempt(() => {
+    return promiseTry(() => {
       checkCallOptions(kind, options, kind === 'get' ? [...READ_OPTION_NAMES, 'at'] : READ_OPTION_NAMES);
       requirePath(path);
       return this.caller.read<T>({ kind, path: this.caller.rooted(path) }, path, toResult, options);

@@ -1,6 +1,6 @@
 import { CREATE_MODES, isSequential, TTL_MS_MAX, type ChildrenQuery, type CreateMode } from '@zkl/wire';
 import type { ChildrenOptions, CreateModeOptions } from '../../base/api/call-options.js';
-import { badArguments, flag, show, wholeNumber } from '../../base/options/validate.js';
+import { badArguments, flag, describeValue, integerOption } from '../../base/options/validate.js';
 import type { Caller } from '../../engine/caller.js';
 import { requirePath } from '../../base/options/path.js';
 
@@ -22,7 +22,7 @@ export function resolveCreateMode(options: CreateModeOptions): {
   const { ttlMs } = options;
   let mode: CreateMode = options.mode ?? (ttlMs === undefined ? 'persistent' : 'ttl');
   if (!CREATE_MODES.includes(mode))
-    throw badArguments(`Invalid mode: ${show(mode)}`, `Valid modes: ${CREATE_MODES.join(', ')}`);
+    throw badArguments(`Invalid mode: ${describeValue(mode)}`, `Valid modes: ${CREATE_MODES.join(', ')}`);
   if (flag('sequential', options.sequential, false)) {
     const sequential = SEQUENTIAL[mode] ?? (mode.endsWith('Sequential') ? mode : undefined);
     if (sequential === undefined) throw badArguments(`A ${mode} znode cannot be sequential`);
@@ -33,7 +33,7 @@ export function resolveCreateMode(options: CreateModeOptions): {
     return { mode, ttlMs: undefined };
   }
   if (ttlMs === undefined) throw badArguments('A TTL znode needs the option ttlMs');
-  return { mode, ttlMs: wholeNumber('ttlMs', ttlMs, 1, TTL_MS_MAX, 1) };
+  return { mode, ttlMs: integerOption('ttlMs', ttlMs, 1, TTL_MS_MAX, 1) };
 }
 
 /** Checks that an ephemeral znode is created by a session. @throws {@link BadArgumentsError} */
@@ -65,18 +65,18 @@ export function childrenQuery(
     startAfter: requireName(options.startAfter),
     withStat: flag('withStat', options.withStat, false),
     withData: flag('withData', options.withData, false),
-    pageSize: wholeNumber('pageSize', options.pageSize, 1, PAGE_SIZE_MAX, PAGE_SIZE_DEFAULT),
+    pageSize: integerOption('pageSize', options.pageSize, 1, PAGE_SIZE_MAX, PAGE_SIZE_DEFAULT),
   };
 }
 
 /** An expected version, -1 for any. @throws {@link BadArgumentsError} */
 export function requireVersion(version: unknown): number {
-  return wholeNumber('version', version, -1, 0x7fff_ffff, -1);
+  return integerOption('version', version, -1, 0x7fff_ffff, -1);
 }
 
 function requireName(name: unknown): string {
   if (name === undefined) return '';
   if (typeof name !== 'string' || name.includes('/'))
-    throw badArguments(`Invalid startAfter: ${show(name)}`, 'Pass the name of a child, without a slash');
+    throw badArguments(`Invalid startAfter: ${describeValue(name)}`, 'Pass the name of a child, without a slash');
   return name;
 }

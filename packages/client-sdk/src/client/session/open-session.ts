@@ -1,12 +1,12 @@
 import { SESSION_TIMEOUT_MS_MAX, type Reply } from '@zkl/wire';
-import { GarbledReply } from '../../engine/cluster/unary-request.js';
+import { MalformedReply } from '../../engine/cluster/unary-request.js';
 import { checkCallOptions } from '../../base/options/call-arguments.js';
 import type { Caller } from '../../engine/caller.js';
-import { badArguments, flag, wholeNumber } from '../../base/options/validate.js';
+import { badArguments, flag, integerOption } from '../../base/options/validate.js';
 import type { SessionOptions } from '../api/session.js';
 import { SteadyClock } from './steady-clock.js';
 import { ZklSession } from './zkl-session.js';
-import { INTERNAL_CALL } from '../../base/call-markers/internal-call.js';
+import { IGNORED_BY_HANDOVERS } from '../../base/call-markers/internal-call.js';
 
 const SECRET_BYTES = 32;
 /** A server with a policy rounds session timeouts by up to this much. */
@@ -26,7 +26,7 @@ export async function openSession(
   checkCallOptions('session', options, ['endsWithConnection']);
   const endsWithConnection = flag('endsWithConnection', options.endsWithConnection, false);
   const { sessionTimeoutMs, hasSessionTimeout } = opener.clusterAccess.options;
-  const timeoutMs = wholeNumber('timeoutMs', options.timeoutMs, 1, SESSION_TIMEOUT_MS_MAX, sessionTimeoutMs);
+  const timeoutMs = integerOption('timeoutMs', options.timeoutMs, 1, SESSION_TIMEOUT_MS_MAX, sessionTimeoutMs);
   const secret = globalThis.crypto.getRandomValues(new Uint8Array(SECRET_BYTES));
   const secretHash = new Uint8Array(await globalThis.crypto.subtle.digest('SHA-256', secret));
   // Measure from before the first attempt, which may be the one that gets applied.
@@ -34,7 +34,7 @@ export async function openSession(
   const sentAtMs = clock.nowMs();
   const command = { kind: 'sessionOpen', timeoutMs, secretHash } as const;
   const opened = await opener.write(command, undefined, SECRET_BYTES, toOpened, {
-    ...INTERNAL_CALL,
+    ...IGNORED_BY_HANDOVERS,
     signal: options.signal,
   });
   const session = new ZklSession(opener.clusterAccess, {
@@ -51,7 +51,7 @@ export async function openSession(
   // Without a timeout of the application, nothing relies on the default.
   const isChosen = hasSessionTimeout || options.timeoutMs !== undefined;
   if (!isChosen || Math.abs(opened.timeoutMs - timeoutMs) <= ROUNDING_MS) return session;
-  await session.close({ ...INTERNAL_CALL, timeoutMs: CLOSE_MS });
+  await session.close({ ...IGNORED_BY_HANDOVERS, timeoutMs: CLOSE_MS });
   throw badArguments(
     `The cluster does not grant a session timeout of ${timeoutMs} ms`,
     opened.timeoutMs < timeoutMs
@@ -61,6 +61,7 @@ export async function openSession(
 }
 
 function toOpened(reply: Reply): Extract<Reply, { kind: 'sessionOpened' }> {
-  if (reply.kind !== 'sessionOpened') throw new GarbledReply('The reply does not match the request to open a session');
+  if (reply.kind !== 'sessionOpened')
+    throw new MalformedReply('The reply does not match the request to open a session');
   return reply;
 }

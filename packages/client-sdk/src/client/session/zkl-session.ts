@@ -28,7 +28,7 @@ import type { Session, SessionState } from '../api/session.js';
 import { StateFeed } from './state-feed.js';
 import type { SteadyClock } from './steady-clock.js';
 import { backgroundTimeout, ProcessHold } from '../../base/runtime/process-hold.js';
-import { INTERNAL_CALL, isInternalCall } from '../../base/call-markers/internal-call.js';
+import { IGNORED_BY_HANDOVERS, isInternalCall } from '../../base/call-markers/internal-call.js';
 
 /** The error codes which mean that this client can no longer use the session. */
 const FINAL_CODES: ReadonlySet<string> = new Set(['SESSION_EXPIRED', 'SESSION_MOVED', 'AUTH_FAILED']);
@@ -102,7 +102,7 @@ export class ZklSession extends ZklCalls implements Session, SessionInternals {
     this[INTERNALS] = createInternals(this.caller, this);
     this.#armExpiry();
     this.#armPing();
-    this.caller.pipeline.want();
+    this.caller.pipeline.ensureOpen();
   }
 
   awaitTurn(): Turn | undefined {
@@ -177,7 +177,7 @@ export class ZklSession extends ZklCalls implements Session, SessionInternals {
     // Abort the signal first: once the cluster closes the session, others can take its locks.
     this.#finish('closed', this.#error('SESSION_EXPIRED', 'was closed'));
     try {
-      const close = (): Promise<void> => this.#close({ ...INTERNAL_CALL, timeoutMs, ...options });
+      const close = (): Promise<void> => this.#close({ ...IGNORED_BY_HANDOVERS, timeoutMs, ...options });
       const cancel = (): void => {
         this.#release();
         this.deferredClose.onGivenUp();
@@ -279,7 +279,7 @@ export class ZklSession extends ZklCalls implements Session, SessionInternals {
     if (this.#isOver) return;
     this.#armPing();
     if (pipeline.isOpen) pipeline.ping(this.#expiry.sent(this.#clock.nowMs()));
-    else pipeline.want();
+    else pipeline.ensureOpen();
   };
 
   #close(options: CallOptions): Promise<void> {

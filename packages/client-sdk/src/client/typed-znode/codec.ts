@@ -1,7 +1,7 @@
 import type { DataInput } from '../../base/api/call-options.js';
 import { decodeText } from '../../engine/codec/data.js';
 import { makeError } from '../../base/api/zkl-error.js';
-import { badArguments, show } from '../../base/options/validate.js';
+import { badArguments, describeValue } from '../../base/options/validate.js';
 import { draftJson } from './json-draft.js';
 import { rewriteJson, type Edit } from './json-rewrite.js';
 import { jsonText, stringify } from './json-text.js';
@@ -114,7 +114,7 @@ export function toCodec<T>(given: Codec<T> | StandardSchema<T>): Codec<T> {
   const { '~standard': standard, encode, decode } = Object(given) as Partial<Codec<T> & StandardSchema<T>>;
   if (standard !== undefined) return jsonCodec(given as StandardSchema<T>);
   if (typeof encode === 'function' && typeof decode === 'function') return given as Codec<T>;
-  throw badArguments(`Invalid codec: ${show(given)}`, 'Pass a codec, such as jsonCodec(), or a schema');
+  throw badArguments(`Invalid codec: ${describeValue(given)}`, 'Pass a codec, such as jsonCodec(), or a schema');
 }
 
 /** Runs a codec's `encode` or `decode`. @throws {@link ZklError} `INVALID_VALUE` if that throws. */

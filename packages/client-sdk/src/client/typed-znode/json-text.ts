@@ -1,5 +1,5 @@
 import { isThenable } from '../../base/promises/is-thenable.js';
-import { show } from '../../base/options/validate.js';
+import { describeValue } from '../../base/options/validate.js';
 import type { FieldPath } from './value-shape.js';
 
 /** A number that JavaScript would print differently, such as a 64-bit id or `1.0`. */
@@ -104,7 +104,9 @@ export function collectionError(path: FieldPath, collection: object): TypeError 
 }
 
 function unrepresentable(path: FieldPath, value: unknown, advice = ''): TypeError {
-  return new TypeError(`${path.join('.') || 'The value'} has no JSON representation: it is ${show(value)}${advice}`);
+  return new TypeError(
+    `${path.join('.') || 'The value'} has no JSON representation: it is ${describeValue(value)}${advice}`,
+  );
 }
 
 /** A prefix for values that travel as strings. It is random, so that no real string has it. */

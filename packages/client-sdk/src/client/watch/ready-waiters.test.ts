@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { Standing } from './ready-waiters.js';
+import { ReadyWaiters } from './ready-waiters.js';
 
 beforeEach(() => {
   vi.useFakeTimers();
@@ -10,7 +10,7 @@ afterEach(() => {
 });
 
 it('each waits for a time of its own, and those who come later are told at once', async () => {
-  const standing = new Standing();
+  const standing = new ReadyWaiters();
   const late = new Error('nobody is there');
   const short = standing.wait(100, () => late);
   const long = standing.wait(1_000, () => late);
@@ -25,7 +25,7 @@ it('each waits for a time of its own, and those who come later are told at once'
 });
 
 it('all are told when the watch ends before it stands', async () => {
-  const standing = new Standing();
+  const standing = new ReadyWaiters();
   const before = standing.wait(1_000, () => undefined);
   standing.end(() => 'over');
   await expect(before).rejects.toBe('over');

@@ -1,7 +1,7 @@
 import { withResolvers } from '../../base/promises/with-resolvers.js';
 
 /** The callers of `ready` that wait for a watch to be registered, each with its own timeout. */
-export class Standing {
+export class ReadyWaiters {
   #at: bigint | undefined;
   /** Creates the error of a watch that ended before it was registered. */
   #ended: (() => unknown) | undefined;

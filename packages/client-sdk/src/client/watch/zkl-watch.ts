@@ -7,20 +7,20 @@
  */
 
 import { REPORT_GAPS_INTERVAL_MS, type ChangeType, type WatchOptions as WireOptions } from '@zkl/wire';
-import { attempt } from '../../base/promises/promise-try.js';
+import { promiseTry } from '../../base/promises/promise-try.js';
 import type { Caller } from '../../engine/caller.js';
 import { deadlineError, attemptsOfRead } from '../../transport/errors/call-failure.js';
 import { toZxid } from '../../base/zxid.js';
 import { makeError, type ZklError } from '../../base/api/zkl-error.js';
 import { requirePath } from '../../base/options/path.js';
 import { requireTimeout } from '../../engine/shared/resolve-options.js';
-import { badArguments, flag, onlyKnown, show, wholeNumber, zxid } from '../../base/options/validate.js';
+import { badArguments, flag, onlyKnown, describeValue, integerOption, zxid } from '../../base/options/validate.js';
 import { onAbort } from '../../base/signals/on-abort.js';
 import { ListenerDelivery } from './listener-delivery.js';
 import type { GroupMember, ListenerGroup } from '../../engine/stream/watches/listener-group.js';
 import { WatchIterator, type WatchIteratorEvents } from './watch-iterator.js';
 import type { SharedBatch } from '../../engine/stream/watches/shared-batch.js';
-import { Standing } from './ready-waiters.js';
+import { ReadyWaiters } from './ready-waiters.js';
 import { StepBuffer } from './step-buffer.js';
 import { WatchBatches } from './watch-batches.js';
 import type { OperationPipeline } from '../../engine/stream/operation-pipeline.js';
@@ -83,7 +83,7 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
    * The watch was started after its client or session was closed, which is reported as an error.
    */
   #isLate = false;
-  readonly #standing = new Standing();
+  readonly #standing = new ReadyWaiters();
 
   constructor(caller: Caller, path: string, options: WatchOptions) {
     onlyKnown('watch', options, OPTION_NAMES);
@@ -91,7 +91,7 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
     const { scope = 'node', signal } = options;
     const types: readonly ChangeType[] = options.types ?? [];
     if (!['node', 'children', 'subtree'].includes(scope)) {
-      throw badArguments(`Invalid scope: ${show(scope)}`, 'Valid scopes: node, children, subtree');
+      throw badArguments(`Invalid scope: ${describeValue(scope)}`, 'Valid scopes: node, children, subtree');
     }
     if (!Array.isArray(types) || !types.every((type: unknown) => CHANGE_TYPES.has(type))) {
       throw badArguments('types is not an array of event types', 'Valid types: created, set, deleted');
@@ -119,7 +119,7 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
     this.#wantsSnapshot = flag('snapshot', options.snapshot, false);
     if (options.from !== undefined) this.#buffered = zxid('from', options.from);
     this.#batches = new WatchBatches(carried);
-    const bufferMax = wholeNumber('bufferMax', options.bufferMax, 1, 1_000_000, 10_000);
+    const bufferMax = integerOption('bufferMax', options.bufferMax, 1, 1_000_000, 10_000);
     this.#buffer = new StepBuffer(bufferMax, caller.clusterAccess.options.bounds.watchBytesMax, this);
   }
 
@@ -151,9 +151,9 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
   }
 
   forEach(listener: (event: WatchEvent) => void | PromiseLike<void>): Promise<void> {
-    return attempt(() => {
+    return promiseTry(() => {
       if (typeof listener !== 'function')
-        throw badArguments(`Invalid listener: ${show(listener)}`, 'Pass a function', this.#path);
+        throw badArguments(`Invalid listener: ${describeValue(listener)}`, 'Pass a function', this.#path);
       this.#consume();
       this.#delivery = new ListenerDelivery(this.#buffer, eventsOf, listener, this);
       this.#start();

@@ -1,7 +1,7 @@
 import { backgroundTimeout } from '../../base/runtime/process-hold.js';
 
 /** A backoff timer that a call with a short deadline can cut short. */
-export class Pause {
+export class BackoffTimer {
   readonly #onOver: () => void;
   #timer: ReturnType<typeof setTimeout> | undefined;
   #endsAtMs = 0;

@@ -6,13 +6,13 @@ import type { Endpoint } from './endpoint.js';
 import type { Router } from './router.js';
 import {
   historyText,
-  isSameHistory,
+  isSameClusterUuid,
   judge,
   NOTHING_KNOWN,
-  withTold,
+  mergeReported,
   type HistoryAnswer,
-  type KnownHistory,
-  type ToldHistory,
+  type KnownIdentity,
+  type ReportedIdentity,
 } from './reported-identity.js';
 import { backgroundTimeout } from '../../base/runtime/process-hold.js';
 
@@ -60,7 +60,7 @@ export class ClusterUuids {
   /** The number of such switches. */
   changes = 0;
   readonly #router: Router;
-  #known: KnownHistory = NOTHING_KNOWN;
+  #known: KnownIdentity = NOTHING_KNOWN;
   readonly #suspects = new Set<Endpoint>();
   #settling: Promise<void> | undefined;
   readonly #proofs = new Map<Endpoint, Promise<ProofFailure>>();
@@ -77,14 +77,14 @@ export class ClusterUuids {
   }
 
   /** Checks a response. False means that it comes from other data and must be ignored. */
-  admits(endpoint: Endpoint, told: ToldHistory): boolean {
-    const isSame = isSameHistory(this.#known, told, endpoint.isTold ? endpoint.serverId : undefined);
+  admits(endpoint: Endpoint, told: ReportedIdentity): boolean {
+    const isSame = isSameClusterUuid(this.#known, told, endpoint.isTold ? endpoint.serverId : undefined);
     if (isSame === false) {
       if (!endpoint.isAvoided) void this.settle(endpoint);
       return false;
     }
     if (isSame === true) endpoint.proved(told.history !== undefined && told.history.byteLength > 0);
-    if (isSame === true || endpoint.isProven) this.#known = withTold(this.#known, told);
+    if (isSame === true || endpoint.isProven) this.#known = mergeReported(this.#known, told);
     return true;
   }
 
@@ -166,7 +166,7 @@ export class ClusterUuids {
   /**
    * Asks each endpoint for its cluster UUID. Resolves early if one has the known UUID and a leader.
    */
-  #askAll(known: KnownHistory, endpoints: readonly Endpoint[]): Promise<ReadonlyMap<Endpoint, HistoryAnswer>> {
+  #askAll(known: KnownIdentity, endpoints: readonly Endpoint[]): Promise<ReadonlyMap<Endpoint, HistoryAnswer>> {
     const answers = new Map<Endpoint, HistoryAnswer>();
     return new Promise((resolve) => {
       let left = endpoints.length;
@@ -176,7 +176,7 @@ export class ClusterUuids {
           if (result.kind === 'answer') {
             const told = result.message;
             const { isTold, serverId } = endpoint;
-            const isSame = isSameHistory(known, told, isTold ? serverId : undefined);
+            const isSame = isSameClusterUuid(known, told, isTold ? serverId : undefined);
             answers.set(endpoint, { isOwn: !isTold, isSame, told });
             if (isSame === true && told.leaderId !== 0) resolve(answers);
           }
@@ -186,9 +186,9 @@ export class ClusterUuids {
     });
   }
 
-  #adopt(kind: HistoryChange['kind'], told: ToldHistory): void {
+  #adopt(kind: HistoryChange['kind'], told: ReportedIdentity): void {
     const before = historyText(this.#known.history);
-    this.#known = withTold(NOTHING_KNOWN, told);
+    this.#known = mergeReported(NOTHING_KNOWN, told);
     this.changes += 1;
     this.#router.resetForNewCluster();
     this.onChange({ kind, before, now: historyText(told.history) });

@@ -39,7 +39,7 @@ export class ConnectionPair {
 
   #substituteFor(connection: ServerConnection): ServerConnection | undefined {
     const other = connection.other!;
-    return this.#isRefused(connection) && other.heardAtMs > 0 && !this.#isRefused(other) ? other : undefined;
+    return this.#isRefused(connection) && other.lastResponseAtMs > 0 && !this.#isRefused(other) ? other : undefined;
   }
 
   #isRefused(connection: ServerConnection): boolean {

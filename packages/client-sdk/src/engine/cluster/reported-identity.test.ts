@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import {
-  isSameHistory,
+  isSameClusterUuid,
   judge,
   NOTHING_KNOWN,
-  withTold,
+  mergeReported,
   type HistoryAnswer,
-  type ToldHistory,
+  type ReportedIdentity,
 } from './reported-identity.js';
 
 const known = new Uint8Array(16).fill(1);
@@ -20,38 +20,40 @@ const mine = { history: known, clusterId: 'zkl', members };
 
 describe('whether a server has the data that a client knows', () => {
   it('goes by the history, whatever the cluster is called', () => {
-    expect(isSameHistory(mine, { history: known.slice(), clusterId: 'renamed' })).toBe(true);
-    expect(isSameHistory(mine, { history: other, clusterId: 'zkl', members }, 1)).toBe(false);
+    expect(isSameClusterUuid(mine, { history: known.slice(), clusterId: 'renamed' })).toBe(true);
+    expect(isSameClusterUuid(mine, { history: other, clusterId: 'zkl', members }, 1)).toBe(false);
   });
 
   it('takes a missing history for no difference, and then goes by the name', () => {
-    expect(isSameHistory(mine, { history: NONE })).toBeUndefined();
-    expect(isSameHistory(mine, { history: NONE, clusterId: 'zkl' })).toBe(true);
-    expect(isSameHistory(mine, { clusterId: 'other' })).toBe(false);
-    expect(isSameHistory(NOTHING_KNOWN, { history: other, clusterId: 'other' })).toBeUndefined();
+    expect(isSameClusterUuid(mine, { history: NONE })).toBeUndefined();
+    expect(isSameClusterUuid(mine, { history: NONE, clusterId: 'zkl' })).toBe(true);
+    expect(isSameClusterUuid(mine, { clusterId: 'other' })).toBe(false);
+    expect(isSameClusterUuid(NOTHING_KNOWN, { history: other, clusterId: 'other' })).toBeUndefined();
   });
 
   it('expects the server that was told at an address, of a cluster with the same members', () => {
     const old = { ...mine, history: NONE };
-    expect(isSameHistory(old, { clusterId: 'zkl', serverId: 2, members }, 2)).toBe(true);
-    expect(isSameHistory(old, { clusterId: 'zkl', serverId: 1, members }, 2)).toBe(false);
+    expect(isSameClusterUuid(old, { clusterId: 'zkl', serverId: 2, members }, 2)).toBe(true);
+    expect(isSameClusterUuid(old, { clusterId: 'zkl', serverId: 1, members }, 2)).toBe(false);
     const elsewhere = members.map((member) => ({ ...member, address: `10.1.0.${member.serverId}:7001` }));
-    expect(isSameHistory(old, { clusterId: 'zkl', serverId: 2, members: elsewhere }, 2)).toBe(false);
+    expect(isSameClusterUuid(old, { clusterId: 'zkl', serverId: 2, members: elsewhere }, 2)).toBe(false);
     // One that was moved is still of the cluster.
-    expect(isSameHistory(old, { clusterId: 'zkl', serverId: 2, members: [members[0]!, elsewhere[1]!] }, 2)).toBe(true);
+    expect(isSameClusterUuid(old, { clusterId: 'zkl', serverId: 2, members: [members[0]!, elsewhere[1]!] }, 2)).toBe(
+      true,
+    );
   });
 
   it('keeps what an answer leaves out', () => {
-    expect(withTold(mine, { history: NONE, clusterId: '' })).toEqual(mine);
-    expect(withTold({ ...mine, history: NONE }, { history: other })).toEqual({ ...mine, history: other });
+    expect(mergeReported(mine, { history: NONE, clusterId: '' })).toEqual(mine);
+    expect(mergeReported({ ...mine, history: NONE }, { history: other })).toEqual({ ...mine, history: other });
   });
 });
 
 describe('what a client goes on with', () => {
-  const answer = (told: ToldHistory, isOwn = true): HistoryAnswer => ({
+  const answer = (told: ReportedIdentity, isOwn = true): HistoryAnswer => ({
     told,
     isOwn,
-    isSame: isSameHistory(mine, told),
+    isSame: isSameClusterUuid(mine, told),
   });
 
   it('the data that it knows, while a single server answers that has them', () => {
@@ -77,7 +79,7 @@ describe('what a client goes on with', () => {
   });
 
   it('a backup that has a leader, when the data that it knows have none', () => {
-    const kindOf = (oldLeader: number, told: ToldHistory) =>
+    const kindOf = (oldLeader: number, told: ReportedIdentity) =>
       judge(mine, [answer({ history: known, leaderId: oldLeader }), answer({ history: other, ...told })], 1).kind;
     expect(kindOf(0, { parentHistory: known, leaderId: 1 })).toBe('restored');
     expect(kindOf(2, { parentHistory: known, leaderId: 1 })).toBe('stays');

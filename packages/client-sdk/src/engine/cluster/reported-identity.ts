@@ -2,7 +2,7 @@
  * What a server reports about itself and its cluster UUID (`history`). Absent fields are left out
  * of comparisons.
  */
-export interface ToldHistory {
+export interface ReportedIdentity {
   readonly history?: Uint8Array;
   readonly parentHistory?: Uint8Array;
   readonly clusterId?: string;
@@ -13,10 +13,10 @@ export interface ToldHistory {
 }
 
 /** The identity of the cluster that the client works with. Empty fields are unknown. */
-export type KnownHistory = Required<Pick<ToldHistory, 'history' | 'clusterId' | 'members'>>;
+export type KnownIdentity = Required<Pick<ReportedIdentity, 'history' | 'clusterId' | 'members'>>;
 
 /** The initial state, before any server has responded. */
-export const NOTHING_KNOWN: KnownHistory = { history: new Uint8Array(0), clusterId: '', members: [] };
+export const NOTHING_KNOWN: KnownIdentity = { history: new Uint8Array(0), clusterId: '', members: [] };
 
 /**
  * Whether a server belongs to the cluster that the client knows; undefined if there is too little
@@ -24,7 +24,7 @@ export const NOTHING_KNOWN: KnownHistory = { history: new Uint8Array(0), cluster
  *
  * @param toldId - For a discovered address: the id of the server that is expected there.
  */
-export function isSameHistory(known: KnownHistory, told: ToldHistory, toldId?: number): boolean | undefined {
+export function isSameClusterUuid(known: KnownIdentity, told: ReportedIdentity, toldId?: number): boolean | undefined {
   const { history, clusterId = '', serverId } = told;
   if (known.history.byteLength > 0 && history !== undefined && history.byteLength > 0) {
     return isSame(known.history, history);
@@ -37,7 +37,7 @@ export function isSameHistory(known: KnownHistory, told: ToldHistory, toldId?: n
 }
 
 /** Merges the report of a server of the same cluster into what the client knows. */
-export function withTold(known: KnownHistory, told: ToldHistory): KnownHistory {
+export function mergeReported(known: KnownIdentity, told: ReportedIdentity): KnownIdentity {
   const { history, clusterId, members } = told;
   return {
     history: history === undefined || history.byteLength === 0 ? known.history : history,
@@ -52,14 +52,14 @@ export function withTold(known: KnownHistory, told: ToldHistory): KnownHistory {
  */
 export type Finding =
   | { readonly kind: 'stays' | 'open' }
-  | { readonly kind: 'replaced' | 'restored'; readonly told: ToldHistory };
+  | { readonly kind: 'replaced' | 'restored'; readonly told: ReportedIdentity };
 
 /** The response of one endpoint. */
 export interface HistoryAnswer {
   /** The endpoint was configured by the application, not just discovered. */
   readonly isOwn: boolean;
   readonly isSame: boolean | undefined;
-  readonly told: ToldHistory;
+  readonly told: ReportedIdentity;
 }
 
 /**
@@ -68,7 +68,7 @@ export interface HistoryAnswer {
  * restored copy. It switches to an unrelated cluster only if more than half of the configured
  * endpoints report that cluster.
  */
-export function judge(known: KnownHistory, answers: readonly HistoryAnswer[], ownEndpoints: number): Finding {
+export function judge(known: KnownIdentity, answers: readonly HistoryAnswer[], ownEndpoints: number): Finding {
   const others = answers.filter(({ isSame }) => isSame === false);
   // An old server that has come back without a quorum must not keep clients from the restored
   // cluster.
@@ -90,15 +90,15 @@ export function historyText(id: Uint8Array | undefined): string | undefined {
   return Array.from(id, (byte) => byte.toString(16).padStart(2, '0')).join('');
 }
 
-function isCopyOf({ history }: KnownHistory, { parentHistory }: ToldHistory): boolean {
+function isCopyOf({ history }: KnownIdentity, { parentHistory }: ReportedIdentity): boolean {
   return history.byteLength > 0 && parentHistory !== undefined && isSame(history, parentHistory);
 }
 
-function nameOf({ history, clusterId = '' }: ToldHistory): string {
+function nameOf({ history, clusterId = '' }: ReportedIdentity): string {
   return historyText(history) ?? clusterId;
 }
 
-function hasCommonMember({ members }: KnownHistory, { members: others = [] }: ToldHistory): boolean {
+function hasCommonMember({ members }: KnownIdentity, { members: others = [] }: ReportedIdentity): boolean {
   return others.some((other) =>
     members.some(({ serverId, address }) => serverId === other.serverId && address === other.address),
   );

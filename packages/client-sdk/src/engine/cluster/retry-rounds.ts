@@ -13,7 +13,7 @@ const SLOW_SERVER_PENALTY_MS = 1_000;
  * The retry state of one stream or one unary request. A *round* tries each server once, with no
  * delay in between. The backoff between rounds increases.
  */
-export class Rounds {
+export class RetryRounds {
   /** The endpoints that have failed in this round. */
   readonly tried = new Set<Endpoint>();
   /** The most recent failure. */

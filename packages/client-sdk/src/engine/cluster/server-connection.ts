@@ -36,7 +36,7 @@ export class ServerConnection {
   }
 
   /** When the last response or pong arrived. */
-  get heardAtMs(): number {
+  get lastResponseAtMs(): number {
     return Math.max(this.answeredAtMs, this.#channel?.aliveAtMs ?? 0);
   }
 
@@ -68,7 +68,7 @@ export class ServerConnection {
   #pingWhenIdle(): void {
     if (this.#channel === undefined) return;
     const { quietMs, patienceMs } = IDLE_DELAYS;
-    const leftMs = Math.ceil(this.heardAtMs + quietMs - performance.now());
+    const leftMs = Math.ceil(this.lastResponseAtMs + quietMs - performance.now());
     this.#idleTimer = backgroundTimeout(() => this.#pingWhenIdle(), leftMs > 0 ? leftMs : quietMs);
     // This closes the connection if there is no response, and never opens one.
     if (leftMs <= 0) this.#channel.probe(patienceMs);

@@ -12,21 +12,21 @@ import {
   deadlineError,
   failureError,
   interruptedError,
-  isOfAnyServer,
+  isClusterWide,
   attemptsOfRead,
   otherHistoryRefusal,
   refusalError,
   isTlsFailure,
-  isToldAtOnce,
+  failsFast,
   tooOldRefusal,
   type CallAttempts,
   type Failure,
 } from '../../transport/errors/call-failure.js';
 import { Liveness, type Health } from './liveness.js';
-import { GarbledReply, viewOf, type Question, type ReplyView } from './unary-request.js';
+import { MalformedReply, viewOf, type UnaryRequest, type ReplyView } from './unary-request.js';
 import { isTooLate } from './too-late-to-retry.js';
 import { explained, garbled, isUnknownMethod } from '../../transport/channel/call-results.js';
-import { Rounds } from './retry-rounds.js';
+import { RetryRounds } from './retry-rounds.js';
 
 /**
  * An attempt that the deadline cut off sooner than this, in milliseconds, does not count as a
@@ -35,7 +35,7 @@ import { Rounds } from './retry-rounds.js';
 const FAIR_ATTEMPT_MS = 250;
 
 /** The state that all calls of a client share. */
-export interface CallRunOptions {
+export interface UnaryCallOptions {
   readonly router: Router;
   readonly clusterUuids: ClusterUuids;
   readonly attemptTimeoutMs: number;
@@ -54,18 +54,18 @@ export interface CallRunOptions {
  * Runs one unary request about the cluster. It tries one server after another until one responds,
  * the caller aborts, or the deadline passes. Znode reads and writes use a session stream instead.
  */
-export class CallRun<I extends DescMessage, O extends DescMessage, T> {
-  readonly #question: Question<I, O, T>;
+export class UnaryCall<I extends DescMessage, O extends DescMessage, T> {
+  readonly #question: UnaryRequest<I, O, T>;
   readonly #context: CallContext;
-  readonly #options: CallRunOptions;
-  readonly #rounds: Rounds;
+  readonly #options: UnaryCallOptions;
+  readonly #rounds: RetryRounds;
   readonly #call: CallAttempts;
   #attemptTimeoutMs: number;
   /** The request asks one server about itself, so any cluster UUID is acceptable. */
   #asksOne = false;
   #throttled = 0;
 
-  constructor(question: Question<I, O, T>, context: CallContext, options: CallRunOptions) {
+  constructor(question: UnaryRequest<I, O, T>, context: CallContext, options: UnaryCallOptions) {
     this.#question = question;
     this.#context = context;
     this.#options = options;
@@ -73,7 +73,7 @@ export class CallRun<I extends DescMessage, O extends DescMessage, T> {
     const { path, route, write } = question;
     const server = route?.kind === 'server' ? route.serverId : undefined;
     this.#call = { ...attemptsOfRead(path), server, root: options.root, kind: write ? 'write' : 'read' };
-    this.#rounds = new Rounds(options.router);
+    this.#rounds = new RetryRounds(options.router);
   }
 
   /** @throws {@link ZklError} */
@@ -83,7 +83,7 @@ export class CallRun<I extends DescMessage, O extends DescMessage, T> {
       const endpoint = this.#options.router.pick(this.#question.route ?? { kind: 'any' }, rounds.tried);
       const { failure, address = '' } = rounds.problem ?? {};
       if (endpoint === undefined) {
-        if (isToldAtOnce(failure, rounds.pauses > 0) || rounds.isAllTls(failure))
+        if (failsFast(failure, rounds.pauses > 0) || rounds.isAllTls(failure))
           throw refusalError(this.#call, failure, address);
         await this.#pause(rounds.pauseMs());
         continue;
@@ -184,7 +184,7 @@ export class CallRun<I extends DescMessage, O extends DescMessage, T> {
       else if (!this.#asksOne) return otherHistoryRefusal();
       return { kind: 'answer', message };
     } catch (error) {
-      if (!(error instanceof GarbledReply)) throw error;
+      if (!(error instanceof MalformedReply)) throw error;
       return garbled(error.message);
     }
   }
@@ -208,7 +208,7 @@ export class CallRun<I extends DescMessage, O extends DescMessage, T> {
       throw refusalError(this.#call, refusal, endpoint.address);
     }
     this.#rounds.note(endpoint.address, refusal);
-    if (isOfAnyServer(detail.code)) {
+    if (isClusterWide(detail.code)) {
       endpoint.succeeded();
       this.#throttled += 1;
       return this.#pause(backoffMs(this.#throttled));

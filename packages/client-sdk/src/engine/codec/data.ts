@@ -1,4 +1,4 @@
-import { badArguments, show } from '../../base/options/validate.js';
+import { badArguments, describeValue } from '../../base/options/validate.js';
 import { makeError } from '../../base/api/zkl-error.js';
 import type { DataInput } from '../../base/api/call-options.js';
 import { ByteSlab } from './byte-slab.js';
@@ -17,7 +17,7 @@ const MESSAGE_OVERHEAD_BYTES = 8_192;
  */
 export function requireData(data: unknown, path?: string): void {
   if (data === null || typeof data === 'string' || data instanceof Uint8Array) return;
-  throw badArguments(`Invalid data: ${show(data)}`, 'Pass a string, a Uint8Array, or null for no data', path);
+  throw badArguments(`Invalid data: ${describeValue(data)}`, 'Pass a string, a Uint8Array, or null for no data', path);
 }
 
 /**

@@ -1,10 +1,10 @@
 /**
  * Converts decoded replies into the public result types. A reply that does not match its request
- * throws `GarbledReply`, so a broken server cannot hand malformed results to the application.
+ * throws `MalformedReply`, so a broken server cannot hand malformed results to the application.
  */
 
 import type { ChildrenReply, OperationResult, Reply, Stat as WireStat, Zxid } from '@zkl/wire';
-import { GarbledReply } from '../cluster/unary-request.js';
+import { MalformedReply } from '../cluster/unary-request.js';
 import type {
   Child,
   ChildrenPage,
@@ -25,12 +25,12 @@ import type { Origin } from '../shared/operation.js';
 import { decodeText, ownBytes } from './data.js';
 import { toBigint } from '../../base/zxid.js';
 
-/** Narrows a reply to the expected kind. @throws {@link GarbledReply} */
+/** Narrows a reply to the expected kind. @throws {@link MalformedReply} */
 export function expectKind<K extends Reply['kind']>(
   reply: Reply | OperationResult,
   kind: K,
 ): Extract<Reply, { kind: K }> {
-  if (reply.kind !== kind) throw new GarbledReply(`Expected a reply of kind ${kind}, got ${reply.kind}`);
+  if (reply.kind !== kind) throw new MalformedReply(`Expected a reply of kind ${kind}, got ${reply.kind}`);
   return reply as Extract<Reply, { kind: K }>;
 }
 
@@ -61,7 +61,7 @@ export function toCreateResult(
   root: string,
 ): CreateResult {
   const { path, stat, created, zxid } = expectKind(reply, 'created');
-  if (!path.startsWith(prefix)) throw new GarbledReply('The reply is for a different path than the request');
+  if (!path.startsWith(prefix)) throw new MalformedReply('The reply is for a different path than the request');
   return {
     path: root === '' ? path : path.slice(root.length),
     stat: toStat(stat),
@@ -138,17 +138,17 @@ export function toChildrenPage(reply: Reply, { serverId, leaderId }: Origin, req
   const page: ChildrenReply = expectKind(reply, 'children');
   let last = request.startAfter;
   const children = page.children.map((child) => {
-    if (child.name <= last) throw new GarbledReply('The reply lists children out of order');
+    if (child.name <= last) throw new MalformedReply('The reply lists children out of order');
     last = child.name;
     return toChild(child, request);
   });
   if (page.more && children.length === 0)
-    throw new GarbledReply('The reply is an empty page but reports more children');
+    throw new MalformedReply('The reply is an empty page but reports more children');
   return { children, more: page.more, stat: toStat(page.stat), zxid: toBigint(page.zxid), serverId, leaderId };
 }
 
 function toChild({ name, stat, data }: ChildrenReply['children'][number], request: PageRequest): Child {
-  if (request.withStat && stat === undefined) throw new GarbledReply('The reply has no stat');
+  if (request.withStat && stat === undefined) throw new MalformedReply('The reply has no stat');
   return {
     name,
     path: request.path === '/' ? `/${name}` : `${request.path}/${name}`,

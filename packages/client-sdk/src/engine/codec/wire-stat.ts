@@ -1,15 +1,15 @@
 import type * as proto from '@zkl/protocol/lean';
 import type { Stat } from '@zkl/wire';
-import { GarbledReply } from '../cluster/unary-request.js';
+import { MalformedReply } from '../cluster/unary-request.js';
 import { toZxid } from '../../base/zxid.js';
 
 /**
  * Converts a protobuf stat to the form used on the stream.
  *
- * @throws {@link GarbledReply} if it is missing.
+ * @throws {@link MalformedReply} if it is missing.
  */
 export function toWireStat(stat: proto.Stat | undefined): Stat {
-  if (stat === undefined) throw new GarbledReply('The reply has no stat');
+  if (stat === undefined) throw new MalformedReply('The reply has no stat');
   return {
     czxid: toZxid(stat.czxid),
     mzxid: toZxid(stat.mzxid),

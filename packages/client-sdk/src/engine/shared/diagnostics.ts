@@ -4,12 +4,12 @@
  * caller to reject, to the application's logger or as process warnings.
  */
 
-import { callGuarded, LOGGERS_HINT, toLogWriter, type LogWriter } from '@zkl/wire/internal';
+import { callGuarded, LOGGERS_HINT, toLoggerAdapter, type LoggerAdapter } from '@zkl/wire/internal';
 import { bindContext } from '../../base/runtime/async-context.js';
 import type { ClientLogFields } from '../../base/api/client-options.js';
 import type { ZklError } from '../../base/api/zkl-error.js';
-import { badArguments, show } from '../../base/options/validate.js';
-import { failureError, attemptsOfRead, isOfAnyServer, type Problem } from '../../transport/errors/call-failure.js';
+import { badArguments, describeValue } from '../../base/options/validate.js';
+import { failureError, attemptsOfRead, isClusterWide, type Problem } from '../../transport/errors/call-failure.js';
 import { loggableError, messageOf } from '../../base/redaction/error-text.js';
 
 /** Stands in for a missing logger. It receives only the warnings that must not be missed. */
@@ -31,7 +31,7 @@ export function problemError({ failure, address }: Problem): ZklError {
 export class Diagnostics {
   /** The client's `timeoutMs`, after which a failing wait is reported. */
   readonly timeoutMs: number;
-  readonly #logger: LogWriter | undefined;
+  readonly #logger: LoggerAdapter | undefined;
   /** The recent default warnings, oldest first, with their times. */
   readonly #warnedAtMs = new Map<string, number>();
   readonly #defaultWarning: DefaultWarning | undefined;
@@ -43,11 +43,11 @@ export class Diagnostics {
 
   /** @throws {@link BadArgumentsError} if `logger` is invalid. */
   constructor(logger: unknown, timeoutMs: number, defaultWarning: DefaultWarning | undefined) {
-    const write = toLogWriter(logger, (error, message) =>
+    const write = toLoggerAdapter(logger, (error, message) =>
       this.#warnOnce('logger_failed', 'logger', `The logger failed to write "${message}"`, error),
     );
     if (write === undefined && logger !== undefined && logger !== false)
-      throw badArguments(`Invalid logger: ${show(logger)}`, LOGGERS_HINT);
+      throw badArguments(`Invalid logger: ${describeValue(logger)}`, LOGGERS_HINT);
     this.timeoutMs = timeoutMs;
     this.#logger = write && bindContext(write);
     this.#defaultWarning = logger === false ? undefined : defaultWarning;
@@ -96,7 +96,8 @@ export class Diagnostics {
    * @throws {@link BadArgumentsError} if it is not a function.
    */
   guard<A extends unknown[]>(name: string, callback: (...values: A) => unknown, path?: string): (...values: A) => void {
-    if (typeof callback !== 'function') throw badArguments(`Invalid ${name}: ${show(callback)}`, 'Pass a function');
+    if (typeof callback !== 'function')
+      throw badArguments(`Invalid ${name}: ${describeValue(callback)}`, 'Pass a function');
     const what = `The ${name} callback${path === undefined ? '' : ` for ${path}`} failed`;
     const onFailure = (err: unknown): void =>
       this.report({ event: 'callback_failed', err, ...(path && { path }) }, what);
@@ -114,7 +115,7 @@ export class Diagnostics {
     this.#failing.set(stream, sinceMs);
     const { failure } = problem;
     // A server that is throttled or out of disk space is still connected.
-    const isConnected = failure.kind === 'refused' && isOfAnyServer(failure.detail?.code ?? '');
+    const isConnected = failure.kind === 'refused' && isClusterWide(failure.detail?.code ?? '');
     if (event !== undefined && !outage.isLogged && !isConnected) {
       outage.isLogged = true;
       const what = event === 'connection_lost' ? 'lost its connection to zkl' : 'cannot connect to zkl';

@@ -27,7 +27,7 @@ export type OperationBody =
 /**
  * Converts a reply into the caller's result.
  *
- * @throws GarbledReply if it does not match the request.
+ * @throws MalformedReply if it does not match the request.
  */
 export type ToResult = (reply: Reply, origin: Origin) => unknown;
 
@@ -55,7 +55,7 @@ export class Operation {
   deadlineAtMs = 0;
   signal: AbortSignal | undefined;
   observed: ObservedOperation | undefined;
-  /** The operation's place among all calls of its pipeline, from 1. */
+  /** The operation's position among all calls of its pipeline, from 1. */
   position = 0;
   /** It is a write of the application: see `handover.ts`. */
   delaysHandovers = false;

@@ -11,7 +11,7 @@ import { CLIENT_BOUNDS, type ClientBounds } from '../../base/options/client-boun
 import type { ClientOptions } from '../../base/api/client-options.js';
 import { parseConnectionString } from '../../base/options/connection-string.js';
 import { requirePath } from '../../base/options/path.js';
-import { badArguments, flag, onlyKnown, show, wholeNumber } from '../../base/options/validate.js';
+import { badArguments, flag, onlyKnown, describeValue, integerOption } from '../../base/options/validate.js';
 import { Diagnostics, type DefaultWarning } from './diagnostics.js';
 import { Drain, DRAIN_TIMEOUT_MS_DEFAULT } from '../work/drain.js';
 
@@ -120,18 +120,24 @@ export function resolveOptions(input: unknown, surroundings: ClientSurroundings)
       'Enable discovery, which maps server ids to endpoints, or omit server',
     );
   }
-  const writesInFlightMax = wholeNumber('writesInFlightMax', options.writesInFlightMax, 1, REPLIES_KEPT_MAX / 2, 1_024);
+  const writesInFlightMax = integerOption(
+    'writesInFlightMax',
+    options.writesInFlightMax,
+    1,
+    REPLIES_KEPT_MAX / 2,
+    1_024,
+  );
   const { noClusterNames, protocol } = surroundings;
   const endpoints = resolveEndpoints(options.endpoints, protocol);
   const srv = noClusterNames && endpoints.find(({ isClusterName }) => isClusterName);
   if (srv) throw badArguments(`${srv.address} cannot be used: ${noClusterNames.reason}`, noClusterNames.hint);
   const { name = surroundings.name ?? '' } = options;
   if (typeof name !== 'string' || name.length > NAME_LENGTH_MAX)
-    throw badArguments(`Invalid name: ${show(name)}`, `Pass at most ${NAME_LENGTH_MAX} characters`);
+    throw badArguments(`Invalid name: ${describeValue(name)}`, `Pass at most ${NAME_LENGTH_MAX} characters`);
   const busyCalls = endpoints[0]?.url.startsWith('https:') === true ? TLS_BUSY_CALLS : 0;
   const timeoutMs = requireTimeout('timeoutMs', options.timeoutMs, TIMEOUT_MS_DEFAULT);
   const diagnostics = new Diagnostics(options.logger, timeoutMs, surroundings.defaultWarning);
-  const drainTimeoutMs = wholeNumber(
+  const drainTimeoutMs = integerOption(
     'drainTimeoutMs',
     options.drainTimeoutMs,
     0,
@@ -141,18 +147,18 @@ export function resolveOptions(input: unknown, surroundings: ClientSurroundings)
   return {
     endpoints,
     timeoutMs,
-    attemptTimeoutMs: wholeNumber('attemptTimeoutMs', options.attemptTimeoutMs, 10, TIMEOUT_MS_MAX, 2_000),
-    sessionTimeoutMs: wholeNumber('sessionTimeoutMs', options.sessionTimeoutMs, 1, SESSION_TIMEOUT_MS_MAX, 10_000),
+    attemptTimeoutMs: integerOption('attemptTimeoutMs', options.attemptTimeoutMs, 10, TIMEOUT_MS_MAX, 2_000),
+    sessionTimeoutMs: integerOption('sessionTimeoutMs', options.sessionTimeoutMs, 1, SESSION_TIMEOUT_MS_MAX, 10_000),
     hasSessionTimeout: options.sessionTimeoutMs !== undefined,
     server,
     discover,
-    leaderAfterCalls: wholeNumber('leaderAfterCalls', options.leaderAfterCalls, 0, 1_000_000, busyCalls),
+    leaderAfterCalls: integerOption('leaderAfterCalls', options.leaderAfterCalls, 0, 1_000_000, busyCalls),
     monotonicReads: flag('monotonicReads', options.monotonicReads, true),
     writesInFlightMax,
-    writesQueuedMax: wholeNumber('writesQueuedMax', options.writesQueuedMax, 0, 1_048_576, 16_384),
-    readsInFlightMax: wholeNumber('readsInFlightMax', options.readsInFlightMax, 1, 4_096, 1_024),
-    readsQueuedMax: wholeNumber('readsQueuedMax', options.readsQueuedMax, 0, 1_048_576, 16_384),
-    messageBytesMax: wholeNumber('messageBytesMax', options.messageBytesMax, 65_536, 268_435_456, 16_777_216),
+    writesQueuedMax: integerOption('writesQueuedMax', options.writesQueuedMax, 0, 1_048_576, 16_384),
+    readsInFlightMax: integerOption('readsInFlightMax', options.readsInFlightMax, 1, 4_096, 1_024),
+    readsQueuedMax: integerOption('readsQueuedMax', options.readsQueuedMax, 0, 1_048_576, 16_384),
+    messageBytesMax: integerOption('messageBytesMax', options.messageBytesMax, 65_536, 268_435_456, 16_777_216),
     stream: flag('stream', options.stream, true),
     chroot: resolveChroot(options.chroot),
     name,
@@ -172,12 +178,12 @@ function resolveChroot(chroot: unknown): string {
 
 /** A deadline in milliseconds. @throws {@link BadArgumentsError} */
 export function requireTimeout(name: string, value: unknown, fallback: number): number {
-  return wholeNumber(name, value, 1, TIMEOUT_MS_MAX, fallback);
+  return integerOption(name, value, 1, TIMEOUT_MS_MAX, fallback);
 }
 
 /** The id of a server. @throws {@link BadArgumentsError} */
 export function requireServerId(name: string, value: unknown): number {
-  return wholeNumber(name, value, 1, 0xffff_ffff, 0);
+  return integerOption(name, value, 1, 0xffff_ffff, 0);
 }
 
 function resolveEndpoints(endpoints: unknown, protocol?: 'http:' | 'https:'): readonly EndpointAddress[] {

@@ -22,7 +22,7 @@ export const BEHIND_TRANSFER =
 const SESSION_CODES: ReadonlySet<string> = new Set(['SESSION_EXPIRED', 'SESSION_MOVED']);
 
 /** Whether an error code ends the session. */
-export function isOfSession(code: string): boolean {
+export function endsSession(code: string): boolean {
   return SESSION_CODES.has(code);
 }
 
@@ -112,7 +112,7 @@ export function toRefusal(
 }
 
 /** If a unary call failed because of auth or TLS, returns that as a refusal of all calls. */
-export function whyNotLetIn(error: unknown): ErrorDetail | undefined {
+export function authRefusalOf(error: unknown): ErrorDetail | undefined {
   if (!isZklError(error) || !['NO_AUTH', 'CREDENTIALS_REFUSED', 'TLS_FAILED'].includes(error.code)) return undefined;
   return ownRefusal(error.code, error.message.replace(`${error.code}: `, ''), error.retryable).detail;
 }

@@ -11,9 +11,9 @@ import {
   type Zxid,
 } from '@zkl/wire';
 import {
-  garbledError,
-  isOfAnyServer,
-  isToldAtOnce,
+  malformedReplyError,
+  isClusterWide,
+  failsFast,
   refusalError,
   replacedError,
   type Problem,
@@ -32,7 +32,7 @@ import {
   deadlineOf,
   forgottenError,
   attemptsOf,
-  isOfSession,
+  endsSession,
   overloaded,
   toRefusal,
 } from './operation-errors.js';
@@ -43,7 +43,7 @@ import type { StreamConnectionEvents, PipelineDependencies } from './connection/
 import { Exclusions } from './writes/exclusions.js';
 import { WriteIdentity } from './writes/write-identity.js';
 import { StreamWatches } from './watches/stream-watches.js';
-import type { StreamTurns, Turn } from './connection/stream-lock-waiters.js';
+import type { StreamLockWaiters, Turn } from './connection/stream-lock-waiters.js';
 import { ExchangeStream } from './connection/exchange-stream.js';
 import { controlOperation, noOperation, Operation, type OperationBody, type ToResult } from '../shared/operation.js';
 import { OperationQueue } from './operation-queue.js';
@@ -52,7 +52,7 @@ import { preferLeaderForWatch } from './connection/leader-affinity.js';
 import { WatchRequests } from './watches/watch-requests.js';
 import type { StreamWatch } from './watches/watch-registration.js';
 import { sizesOf, valueError } from './writes/write-sizes.js';
-import type { Rounds } from '../cluster/retry-rounds.js';
+import type { RetryRounds } from '../cluster/retry-rounds.js';
 import { backgroundTimeout, ProcessHold } from '../../base/runtime/process-hold.js';
 import { isInternalCall } from '../../base/call-markers/internal-call.js';
 import { PipelineProgress } from './pipeline-progress.js';
@@ -85,28 +85,28 @@ export class OperationPipeline implements StreamConnectionEvents {
   readonly #hold = new ProcessHold();
   readonly #queue: OperationQueue;
   readonly #writer: OperationWriter;
-  readonly #callers: PendingCalls;
+  readonly #pendingCalls: PendingCalls;
   readonly #watches = new StreamWatches({
     send: (operation, onReply) => {
       if (!this.isOpen) return;
       // The request that carries the events has already been sent and cannot be changed. A new
       // request replaces it, and resumes each watch from its current position.
-      if (this.#watchRequests === undefined || !this.#full) this.#control(operation, onReply);
+      if (this.#watchRequests === undefined || !this.#isSendBufferFull) this.#control(operation, onReply);
       else if (operation.kind === 'watch') this.#watchRequests.onAdded();
       else this.#watchRequests.onRemoved();
     },
-    want: () => {
-      if (!this.isOpen) this.want();
+    ensureOpen: () => {
+      if (!this.isOpen) this.ensureOpen();
     },
   });
   /** Set only for a pipeline that carries nothing but watches. */
   readonly #watchRequests: WatchRequests | undefined;
   /** Set while a stream is open whose server supports `awaitTurn`. */
-  #turns: StreamTurns | undefined;
+  #turns: StreamLockWaiters | undefined;
   /** By error code, what the server has said about the limits that refused this stream. */
   #hints: Record<string, string | undefined> = {};
   #flushing = false;
-  #full = false;
+  #isSendBufferFull = false;
   #moving = false;
   /**
    * A gap in the write numbers: `number` was refused without reaching the log. The cluster cannot
@@ -115,7 +115,7 @@ export class OperationPipeline implements StreamConnectionEvents {
    */
   #gap: { readonly number: number; readonly code: string; held?: Operation } | undefined;
   /** Once the pipeline has ended: creates the error with which every operation rejects. */
-  #final: ((operation: Operation) => ZklError) | undefined;
+  #endError: ((operation: Operation) => ZklError) | undefined;
 
   constructor(options: PipelineDependencies) {
     this.#options = options;
@@ -138,9 +138,9 @@ export class OperationPipeline implements StreamConnectionEvents {
       session: session?.id,
       seen: options.options.monotonicReads ? seen : undefined,
     });
-    this.#callers = new PendingCalls(
+    this.#pendingCalls = new PendingCalls(
       {
-        onDue: (operation) => this.afterInput(() => this.#onDue(operation)),
+        onDue: (operation) => this.afterInput(() => this.#onDeadline(operation)),
         onAborted: (operation, signal) => this.#giveUp(operation, abortedError(operation, signal)),
       },
       options.isBackground,
@@ -153,7 +153,7 @@ export class OperationPipeline implements StreamConnectionEvents {
   }
 
   get hasEnded(): boolean {
-    return this.#final !== undefined;
+    return this.#endError !== undefined;
   }
 
   /** See {@link Watch.isCurrent}. */
@@ -218,8 +218,8 @@ export class OperationPipeline implements StreamConnectionEvents {
 
   /** Registers a watch on the current stream and on every later one, until it is removed. */
   addWatch(watch: StreamWatch): void {
-    if (this.#final !== undefined) {
-      const error = this.#final(noOperation());
+    if (this.#endError !== undefined) {
+      const error = this.#endError(noOperation());
       queueMicrotask(() => watch.onEnd(error));
       return;
     }
@@ -255,13 +255,13 @@ export class OperationPipeline implements StreamConnectionEvents {
   }
 
   /** Starts opening a stream, unless one is open or opening. */
-  want(): void {
-    if (this.#final === undefined) this.#connection.want();
+  ensureOpen(): void {
+    if (this.#endError === undefined) this.#connection.ensureOpen();
   }
 
   /** Reconnects if the stream is not on the server that the client should now use. */
   reroute(isForced = false): void {
-    if (this.isOpen && (isForced || !this.#connection.isWellPlaced)) this.#connection.move();
+    if (this.isOpen && (isForced || !this.#connection.isOnPreferredServer)) this.#connection.move();
   }
 
   /**
@@ -271,7 +271,7 @@ export class OperationPipeline implements StreamConnectionEvents {
     if (this.isOpen) this.#connection.move();
     this.watchProgress?.onUuidChange();
     for (const operation of kind === 'replaced' ? this.#queue.takeBuilding() : []) {
-      if (!operation.isCallDone) this.#callers.reject(operation, replacedError(attemptsOf(operation)));
+      if (!operation.isCallDone) this.#pendingCalls.reject(operation, replacedError(attemptsOf(operation)));
     }
     // After a restore, writes that were already sent are resent with their original numbers, so
     // they need the old client id.
@@ -280,17 +280,17 @@ export class OperationPipeline implements StreamConnectionEvents {
 
   /** Ends the pipeline, and rejects all pending and later operations. Idempotent. */
   end(error: (operation: Operation) => ZklError = closedError): void {
-    if (this.#final !== undefined) return;
-    this.#final = error;
+    if (this.#endError !== undefined) return;
+    this.#endError = error;
     this.#connection.close();
     this.#options.options.diagnostics.onIdle(this);
-    this.#callers.close();
+    this.#pendingCalls.close();
     this.progress.onEnd();
     this.watchProgress?.onEnd();
     for (const operation of this.#queue.takeAll()) {
       // The close of its sessions must not cancel a write that a closing client has left pending.
       if (operation.isCallDone || this.#options.session !== undefined) this.#identity.abandon(operation);
-      if (!operation.isCallDone) this.#callers.reject(operation, error(operation));
+      if (!operation.isCallDone) this.#pendingCalls.reject(operation, error(operation));
     }
     if (!this.#options.options.drain.closing.aborted) this.#identity.onEnd();
     this.#endTurns();
@@ -307,13 +307,13 @@ export class OperationPipeline implements StreamConnectionEvents {
   // From call to stream.
 
   #admit(operation: Operation, signal: AbortSignal | undefined): void {
-    if (this.#final !== undefined) return this.#callers.refuse(operation, this.#final(operation));
-    if (signal?.aborted === true) return this.#callers.refuse(operation, abortedError(operation, signal));
-    if (!this.#queue.mayAdd(operation)) return this.#callers.refuse(operation, overloaded(operation));
+    if (this.#endError !== undefined) return this.#pendingCalls.refuse(operation, this.#endError(operation));
+    if (signal?.aborted === true) return this.#pendingCalls.refuse(operation, abortedError(operation, signal));
+    if (!this.#queue.mayAdd(operation)) return this.#pendingCalls.refuse(operation, overloaded(operation));
     this.#queue.add(operation);
     this.progress.onAdmitted(operation);
-    this.#callers.add(operation, signal);
-    if (this.#connection.open === undefined) this.#connection.want(operation.timeoutMs * PAUSE_SHARE_MAX);
+    this.#pendingCalls.add(operation, signal);
+    if (this.#connection.open === undefined) this.#connection.ensureOpen(operation.timeoutMs * PAUSE_SHARE_MAX);
     else this.#flushLater();
   }
 
@@ -328,14 +328,14 @@ export class OperationPipeline implements StreamConnectionEvents {
     this.#flushing = false;
     if (this.#moving && this.isOpen && this.isAnswered() && this.isWanted()) return this.#connection.move();
     let stream = this.#connection.open;
-    while (stream !== undefined && !this.#full && !this.#moving && this.#gap === undefined) {
-      const message = this.#writer.next(this.#queue, (operation, error) => this.#callers.reject(operation, error));
+    while (stream !== undefined && !this.#isSendBufferFull && !this.#moving && this.#gap === undefined) {
+      const message = this.#writer.next(this.#queue, (operation, error) => this.#pendingCalls.reject(operation, error));
       if (message.byteLength === 0) break;
-      this.#full = !stream.sendOperations(message);
+      this.#isSendBufferFull = !stream.sendOperations(message);
       this.#connection.armSilence();
       stream = this.#connection.open;
     }
-    if (this.#full) this.#connection.armSilence();
+    if (this.#isSendBufferFull) this.#connection.armSilence();
   };
 
   /** Queues a control operation. It is sent in order, but does not count as a pending call. */
@@ -355,11 +355,11 @@ export class OperationPipeline implements StreamConnectionEvents {
     if (this.#moving) return this.#connection.move();
     open.breakOff();
     this.#queue.onDown();
-    this.#full = false;
-    this.#putWatches();
+    this.#isSendBufferFull = false;
+    this.#registerWatches();
   }
 
-  #putWatches(): void {
+  #registerWatches(): void {
     // Register watches before the queued calls, so that no reply on this stream shows a change
     // before its event.
     this.#queue.addFirst(() => this.#watches.putAll());
@@ -386,16 +386,16 @@ export class OperationPipeline implements StreamConnectionEvents {
   onOpen(welcome: AttachWelcome): void {
     const sizes = sizesOf(welcome);
     this.#writer.sizes = this.#watchRequests === undefined ? sizes : { ...sizes, message: Infinity };
-    this.#full = this.#moving = this.#flushing = false;
+    this.#isSendBufferFull = this.#moving = this.#flushing = false;
     if (welcome.supportsAwaitTurn) {
       this.#turns = this.#connection.open?.createTurns?.(
         (operation, onReply) => this.#control(operation, onReply),
         this.#preferLeader,
       );
     }
-    for (const operation of this.#queue.tooLate(performance.now())) this.#onDue(operation);
+    for (const operation of this.#queue.tooLate(performance.now())) this.#onDeadline(operation);
     this.#options.session?.onAttached(welcome.endsWithConnectionMs);
-    this.#putWatches();
+    this.#registerWatches();
   }
 
   onClock(clockMs: number): void {
@@ -408,7 +408,7 @@ export class OperationPipeline implements StreamConnectionEvents {
       if (failure && watchIds.length === 0) this.#hints[failure.code] = failure.hint;
     }
     this.watchProgress?.onEvents(batches);
-    this.#watches.tell(batches);
+    this.#watches.dispatch(batches);
   }
 
   onReplies(replies: readonly Reply[]): void {
@@ -434,7 +434,7 @@ export class OperationPipeline implements StreamConnectionEvents {
         this.#onFailure(operation, operation.isWrite ? this.exclusions.explain(reply) : reply);
       } else {
         this.#answered(operation, reply);
-        this.#callers.deliver(operation, reply, origin);
+        this.#pendingCalls.deliver(operation, reply, origin);
       }
       // A callback may have ended the pipeline, or an error reply may have closed the stream.
       if (this.#connection.open !== open) return;
@@ -456,7 +456,7 @@ export class OperationPipeline implements StreamConnectionEvents {
   }
 
   onDrain(): void {
-    this.#full = false;
+    this.#isSendBufferFull = false;
     if (this.#watches.size > 0) this.#watchRequests?.onAnswered();
     this.flush();
   }
@@ -510,7 +510,7 @@ export class OperationPipeline implements StreamConnectionEvents {
     }
   }
 
-  onRetry({ problem, pauses }: Pick<Rounds, 'problem' | 'pauses'>): void {
+  onRetry({ problem, pauses }: Pick<RetryRounds, 'problem' | 'pauses'>): void {
     const { options, router, session } = this.#options;
     if (problem === undefined || !this.isWanted() || session?.isIdle?.() === true)
       return options.diagnostics.onIdle(this);
@@ -520,18 +520,18 @@ export class OperationPipeline implements StreamConnectionEvents {
   }
 
   onGarbled(failure: Garbled, address: string): void {
-    this.#giveUpWaiting((operation) => garbledError(attemptsOf(operation), failure, address));
+    this.#giveUpWaiting((operation) => malformedReplyError(attemptsOf(operation), failure, address));
   }
 
   isWaiting(): boolean {
     // A server can fall silent between the last reply of an `Exchange` request and its end.
-    if (this.#full && !this.stays() && this.#queue.waiting.first !== undefined) return true;
+    if (this.#isSendBufferFull && !this.stays() && this.#queue.waiting.first !== undefined) return true;
     return this.#queue.inFlight.first !== undefined || this.#options.session?.isWaiting() === true;
   }
 
   isWanted(): boolean {
     if (this.hasEnded) return false;
-    return this.#callers.count > 0 || this.#watches.size > 0 || this.#options.session !== undefined;
+    return this.#pendingCalls.count > 0 || this.#watches.size > 0 || this.#options.session !== undefined;
   }
 
   silenceMs(): number {
@@ -568,7 +568,7 @@ export class OperationPipeline implements StreamConnectionEvents {
   #onFailure(operation: Operation, reply: ErrorResult | RefusedReply): void {
     const { body } = operation;
     const refusal = toRefusal(reply, this.#hints[reply.code]);
-    const isRetryable = refusal.retryable && !isToldAtOnce(refusal.failure);
+    const isRetryable = refusal.retryable && !failsFast(refusal.failure);
     if (body.kind === 'control') {
       this.#answered(operation, reply);
       if (body.operation.kind !== 'exclusion') this.#onControlRefused(body.operation, operation, refusal.failure);
@@ -587,8 +587,8 @@ export class OperationPipeline implements StreamConnectionEvents {
     // The cluster would refuse every other write with this client id too.
     if (operation.isWrite && reply.code === 'CLIENT_FORGOTTEN') return this.#renumber();
     this.#answered(operation, reply);
-    if (!operation.isCallDone) this.#callers.reject(operation, this.#refusalError(operation, refusal.failure));
-    if (isOfSession(reply.code) && this.#options.session?.onRefused(reply.code) === true) return;
+    if (!operation.isCallDone) this.#pendingCalls.reject(operation, this.#refusalError(operation, refusal.failure));
+    if (endsSession(reply.code) && this.#options.session?.onRefused(reply.code) === true) return;
     // If an earlier attempt may have been applied, so may the writes behind it. They must keep
     // their numbers then, because with new numbers they could be applied twice.
     if (operation.isWrite && reply.kind === 'refused' && !operation.mayBeApplied) {
@@ -597,7 +597,7 @@ export class OperationPipeline implements StreamConnectionEvents {
   }
 
   #retryAfter(code: string, refusal: Refusal): void {
-    if (isOfAnyServer(code)) this.#connection.pause(refusal);
+    if (isClusterWide(code)) this.#connection.pause(refusal);
     else this.#connection.leave(refusal);
   }
 
@@ -641,13 +641,13 @@ export class OperationPipeline implements StreamConnectionEvents {
    * writes that were sent on an earlier stream can no longer be determined, so they are rejected.
    */
   #renumber(): void {
-    for (const operation of this.#queue.takeDoubtful()) {
-      if (!operation.isCallDone) this.#callers.reject(operation, forgottenError(operation));
+    for (const operation of this.#queue.takeUnknownOutcomes()) {
+      if (!operation.isCallDone) this.#pendingCalls.reject(operation, forgottenError(operation));
     }
     this.#connection.move(true);
     this.#identity.renew();
     this.#queue.forgetNumbers();
-    this.#connection.want();
+    this.#connection.ensureOpen();
   }
 
   #forgetGivenUp(): void {
@@ -664,20 +664,20 @@ export class OperationPipeline implements StreamConnectionEvents {
   /** Rejects an operation that has no reply yet. */
   #giveUp(operation: Operation, error: ZklError): void {
     if (operation.isCallDone) return;
-    this.#callers.reject(operation, error);
+    this.#pendingCalls.reject(operation, error);
     this.progress.onAbandoned(operation);
     // An operation in flight stays until its reply arrives. A numbered write stays queued, because
     // the writes behind it depend on its number.
     if (operation.inFlight) {
       // The server may be a follower that has stopped applying writes.
       this.#options.router.preference.preferInThisEpoch();
-      return this.#unblock(operation, this.#callers.count === 0);
+      return this.#unblock(operation, this.#pendingCalls.count === 0);
     }
     if (operation.requestId === 0) this.#queue.remove(operation);
     else this.#forgetGivenUp();
     // An exclusion has no deadline, and without a quorum it would block the next local read.
     const { first } = this.#queue.inFlight;
-    if (first?.isExclusion === true) this.#unblock(first, this.#callers.count === 0);
+    if (first?.isExclusion === true) this.#unblock(first, this.#pendingCalls.count === 0);
   }
 
   /**
@@ -695,7 +695,7 @@ export class OperationPipeline implements StreamConnectionEvents {
     else backgroundTimeout(() => this.afterInput(() => this.#unblock(operation, wasLast)), UNBLOCK_RETRY_MS);
   }
 
-  #onDue(operation: Operation): void {
+  #onDeadline(operation: Operation): void {
     const { problem, pinned } = this.#connection;
     const delayedBy = this.#hints['THROTTLED'] ?? (this.isTransferring() ? BEHIND_TRANSFER : undefined);
     this.#giveUp(operation, deadlineOf(operation, problem, pinned, delayedBy));
@@ -709,7 +709,7 @@ export class OperationPipeline implements StreamConnectionEvents {
   #learnEpoch(): void {
     const { router, seen } = this.#options;
     if (seen.zxid.epoch > router.epoch) this.#connection.learnEpoch(seen.zxid.epoch);
-    if (!this.#moving && !this.#connection.isWellPlaced) this.#moving = true;
+    if (!this.#moving && !this.#connection.isOnPreferredServer) this.#moving = true;
   }
 
   #holdForWatches(): void {

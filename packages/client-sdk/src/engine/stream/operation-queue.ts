@@ -145,7 +145,7 @@ export class OperationQueue {
   }
 
   /** Removes and returns the writes that may have reached the cluster on an earlier stream. */
-  takeDoubtful(): Operation[] {
+  takeUnknownOutcomes(): Operation[] {
     const doubtful: Operation[] = [];
     for (const list of [this.inFlight, this.waiting]) {
       for (const operation of list) {

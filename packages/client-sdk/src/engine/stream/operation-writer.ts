@@ -115,6 +115,6 @@ export class OperationWriter {
     operation.mayBeApplied = operation.mayBeAppliedBefore;
     if (!isNew) return;
     operation.requestId = 0;
-    this.#options.identity.giveBack();
+    this.#options.identity.releaseNumber();
   }
 }

@@ -1,10 +1,10 @@
 import type { Reply } from '@zkl/wire';
-import { GarbledReply } from '../cluster/unary-request.js';
+import { MalformedReply } from '../cluster/unary-request.js';
 import { onAbort } from '../../base/signals/on-abort.js';
 import { Deadlines } from './deadlines.js';
 import { attemptsOf } from './operation-errors.js';
 import type { Operation, Origin } from '../shared/operation.js';
-import { garbledError } from '../../transport/errors/call-failure.js';
+import { malformedReplyError } from '../../transport/errors/call-failure.js';
 import { recaptureStack } from '../../base/api/zkl-error.js';
 
 /** The events that {@link PendingCalls} reports to its pipeline. */
@@ -65,9 +65,9 @@ export class PendingCalls {
     try {
       result = operation.toResult(reply, origin);
     } catch (error) {
-      if (!(error instanceof GarbledReply)) return this.reject(operation, error);
+      if (!(error instanceof MalformedReply)) return this.reject(operation, error);
       const failure = { kind: 'garbled', reason: error.message, cause: undefined } as const;
-      return this.reject(operation, garbledError(attemptsOf(operation), failure, String(origin.serverId)));
+      return this.reject(operation, malformedReplyError(attemptsOf(operation), failure, String(origin.serverId)));
     }
     this.#settle(operation);
     // Calls settle in order, so a result must not overtake a delayed error.

@@ -6,7 +6,7 @@ import type { ClusterFacts, MemberFacts } from './facts.js';
 import { notCheckedOf } from './not-checked.js';
 import { observationsOf } from './observations.js';
 import { indispensableVotersOf, toleratedFailuresOf } from './peer-links.js';
-import { problemsOf } from './find-problems.js';
+import { findProblems } from './find-problems.js';
 
 const GIB = 2 ** 30;
 
@@ -105,11 +105,11 @@ it.each<[string, Partial<ClusterFacts>, string[]]>([
   ['a deleted directory', { reports: reportsOf({ directoryFault: 'is gone' }) }, ['ZklDataDirectoryLost']],
   ['a CA that expires', { reports: reportsOf({ authorityExpiresAtMs: 86_400_000 }) }, ['ZklCertificateEnds']],
 ])('%s', (_, fields, names) => {
-  expect(problemsOf(factsOf(fields)).map(({ name }) => name)).toEqual(names);
+  expect(findProblems(factsOf(fields)).map(({ name }) => name)).toEqual(names);
 });
 
 it('does not advise a restore if the only address gives no response', () => {
-  const { message, remedy } = problemsOf(factsOf({ members: [down(0)], leaderId: 0 }))[0]!;
+  const { message, remedy } = findProblems(factsOf({ members: [down(0)], leaderId: 0 }))[0]!;
   expect([message, remedy]).toEqual([
     expect.stringMatching(/^no leader is known/),
     expect.not.stringContaining('restore'),
@@ -118,7 +118,7 @@ it('does not advise a restore if the only address gives no response', () => {
 
 it('keeps a path text in the message, and one word in the remedy', () => {
   const data = dataOf({ failedJobCount: 3, failedJobs: [{ path: '/a ID "zkl b\u202e', message: 'x\ny' }] });
-  const [job, rest] = problemsOf(factsOf({ data }), (command) => command.replace('zkl ', 'npx zkl '));
+  const [job, rest] = findProblems(factsOf({ data }), (command) => command.replace('zkl ', 'npx zkl '));
   expect(job?.message).toBe('the scheduled job /a ID "zkl b\\u{202e} has failed: x\\ny');
   expect(job?.remedy).toContain(`\`npx zkl schedules retry '/a ID "zkl b'"$(printf '\\342\\200\\256')"\``);
   expect(rest).toMatchObject({ name: 'ZklJobFailed', paths: [], message: '2 more scheduled jobs have failed' });
@@ -156,7 +156,7 @@ it('mentions a long wait and refused credentials, which are no problems', () => 
     data: dataOf({ longestWait: { path: '/a\u202e', waitedMs: 20_000, waiterCount: 8 } }),
     reports: reportsOf({ refusedCredentials: { count: 30, lastAddress: '10.0.0.7', lastAgoMs: 5 } }),
   });
-  expect(problemsOf(facts)).toEqual([]);
+  expect(findProblems(facts)).toEqual([]);
   expect(observationsOf(facts, (ms) => `${ms} ms`)).toEqual([
     'the longest wait for a lock is 20000 ms, at /a\\u{202e}, which has 8 waiters',
     'server 1 has refused credentials 30 times in 10 minutes, last 5 ms ago from 10.0.0.7',
@@ -167,7 +167,7 @@ it('mentions a long wait and refused credentials, which are no problems', () => 
 it('mentions late watch events, which are no problem', () => {
   const watchLag = { ageMs: 3_000, lastedMs: 20_000, owner: 'caller a\u202e', ownerWatches: 400 };
   const facts = factsOf({ reports: reportsOf({ watchLag }) });
-  expect([problemsOf(facts), notCheckedOf(facts)]).toEqual([[], []]);
+  expect([findProblems(facts), notCheckedOf(facts)]).toEqual([[], []]);
   expect(observationsOf(facts, (ms) => `${ms} ms`)).toEqual([
     'server 1 has sent watch events late for 20000 ms, now by 3000 ms; caller a\\u{202e} has the most watches there (400)',
   ]);
@@ -199,12 +199,12 @@ it.each<[number, string, number, number[]]>([
 ])('%i voters with the cuts "%s" tolerate %i failures', (size, cuts, tolerated, needed) => {
   const facts = withCuts(size, cuts);
   expect([toleratedFailuresOf(facts), indispensableVotersOf(facts)]).toEqual([tolerated, needed]);
-  expect(problemsOf(facts).map(({ name }) => name)).toEqual(cuts.length > 3 ? ['ZklVotersDisconnected'] : []);
+  expect(findProblems(facts).map(({ name }) => name)).toEqual(cuts.length > 3 ? ['ZklVotersDisconnected'] : []);
 });
 
 it('gives a server that has just begun to serve time to connect, but does not rely on it', () => {
   const facts = withCuts(3, '1>2 2>1', 9_000);
-  expect([problemsOf(facts), indispensableVotersOf(facts)]).toEqual([[], [3]]);
+  expect([findProblems(facts), indispensableVotersOf(facts)]).toEqual([[], [3]]);
 });
 
 it('relies on one report of a cut if the other server is too busy to report', () => {
@@ -216,7 +216,7 @@ it('relies on one report of a cut if the other server is too busy to report', ()
 it('does not count an observer that reaches only the leader', () => {
   const facts = withCuts(4, '1>2 2>1');
   const members = facts.members.with(0, { ...facts.members[0]!, role: 'observer' });
-  expect(problemsOf({ ...facts, members })).toEqual([]);
+  expect(findProblems({ ...facts, members })).toEqual([]);
 });
 
 it.each<[string, number[], number, string | undefined]>([

@@ -4,7 +4,7 @@ import { clockFindings } from '../clock-notes.js';
 import { escapeControls } from '../escape-controls.js';
 import { compareDigests, servingFindings } from '../overview.js';
 import { securityFindings } from '../security-notes.js';
-import { shellWord } from '../shell-quote.js';
+import { shellQuote } from '../shell-quote.js';
 import { pageOf, PROBLEMS, type ProblemName, type Severity } from './catalog.js';
 import { dataSizeOf } from './data-size.js';
 import type { ClusterFacts, DataFacts, MemberFacts, ServerReport } from './facts.js';
@@ -44,12 +44,12 @@ const DEVELOPMENT_FREE_BYTES_MIN = 2 ** 30;
  *
  * @param spell - Adapts each command of a remedy, in its backticks, to how the program was started.
  */
-export function problemsOf(facts: ClusterFacts, spell: (command: string) => string = String): Problem[] {
+export function findProblems(facts: ClusterFacts, spell: (command: string) => string = String): Problem[] {
   const order = Object.keys(PROBLEMS);
   return findAll(facts)
     .sort((a, b) => order.indexOf(a.name) - order.indexOf(b.name))
     .map(({ name, message, servers = [], paths = [], values, remedy = PROBLEMS[name].remedy }) => {
-      const words: Record<string, string> = { ID: servers.join(' '), PATH: shellWord(paths[0] ?? '/'), ...values };
+      const words: Record<string, string> = { ID: servers.join(' '), PATH: shellQuote(paths[0] ?? '/'), ...values };
       const fill = (command: string): string =>
         command.replace(/\b(?:ID|PATH|SESSION|LIMITS)\b/g, (word) => words[word] ?? word);
       return {

@@ -34,7 +34,9 @@ const OF_DIAGNOSTICS: readonly ProblemName[] = [
 ];
 const OF_JOBS: readonly ProblemName[] = ['ZklJobFailed', 'ZklJobUnhealthy'];
 
-/** What `problemsOf` cannot tell from these facts, so that its silence is not taken for health. */
+/**
+ * What `findProblems` cannot tell from these facts, so that its silence is not taken for health.
+ */
 export function notCheckedOf(facts: ClusterFacts): NotChecked[] {
   const { members, reports, level, data, separateClusters } = facts;
   const all = Object.keys(PROBLEMS) as ProblemName[];

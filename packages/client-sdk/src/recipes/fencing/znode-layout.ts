@@ -1,5 +1,5 @@
 import { decodeText } from '../../engine/codec/data.js';
-import { type KeepLatest, type Layout, parentOf, type Value, type ZnodeChange } from '../internal/znode-layout.js';
+import { type KeepLatest, type Layout, parentOf, type ZnodeValue, type ZnodeChange } from '../internal/znode-layout.js';
 
 /** Follows the path of a fenced znode. That child has the highest fencing token. */
 export const TOKEN = '/token';
@@ -9,19 +9,19 @@ const ZXID_MIN = 0x1_0000_0000n;
 const TOKEN_BYTES_MAX = 32;
 
 /** `nextTokenText` explains the prefixes. */
-function parseToken(value: Value): { token: bigint; isExternal: boolean; hasMoved: boolean } | undefined {
+function parseToken(value: ZnodeValue): { token: bigint; isExternal: boolean; hasMoved: boolean } | undefined {
   const text = value && value.length <= TOKEN_BYTES_MAX ? decodeText(value).trim() : '';
   if (!/^[+-]?\d+$/.test(text)) return undefined;
   return { token: BigInt(text), isExternal: text.startsWith('+'), hasMoved: /^0\d/.test(text) };
 }
 
 /** Whether a znode is named like a fencing token, but has a number that no cluster has issued. */
-export function isDoubtfulToken(path: string, value: Value): boolean {
+export function isDoubtfulToken(path: string, value: ZnodeValue): boolean {
   const stored = path.endsWith(TOKEN) ? parseToken(value) : undefined;
   return stored !== undefined && !stored.isExternal && stored.token <= ZXID_MIN;
 }
 
-function isLowerToken(now: Value, next: Value): boolean {
+function isLowerToken(now: ZnodeValue, next: ZnodeValue): boolean {
   const [highest, other] = [parseToken(now), parseToken(next)];
   if (highest === undefined || other === undefined) return highest !== undefined;
   // A token that has replaced a copied one is later than all tokens of the other cluster.

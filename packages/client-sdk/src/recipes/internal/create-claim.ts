@@ -3,7 +3,7 @@ import type { CreateOptions } from '../../base/api/call-options.js';
 import type { CreateResult } from '../../base/api/results.js';
 import type { CallOptions } from '../../base/api/call-options.js';
 import { recipeWrite } from './handover.js';
-import { withFolder } from './ownership/own-znode.js';
+import { withParent } from './ownership/own-znode.js';
 
 /** Creates a TTL znode unless it already exists, along with any missing ancestors. */
 export async function createClaim(
@@ -15,5 +15,5 @@ export async function createClaim(
 ): Promise<CreateResult> {
   const options: CreateOptions = { ...call, mode: 'ttl', ttlMs, ifAbsent: true };
   using _ = recipeWrite(calls);
-  return await withFolder(calls, path, () => calls.create(path, data, options), call);
+  return await withParent(calls, path, () => calls.create(path, data, options), call);
 }

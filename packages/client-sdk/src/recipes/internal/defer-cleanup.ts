@@ -6,4 +6,4 @@ const asyncDispose: typeof Symbol.asyncDispose =
   Symbol.asyncDispose ?? (Symbol.for('Symbol.asyncDispose') as typeof Symbol.asyncDispose);
 
 /** Makes `await using` call `cleanUp` at the end of its block, in every runtime. */
-export const deferred = (cleanUp: () => Promise<void>): AsyncDisposable => ({ [asyncDispose]: cleanUp });
+export const deferCleanup = (cleanUp: () => Promise<void>): AsyncDisposable => ({ [asyncDispose]: cleanUp });

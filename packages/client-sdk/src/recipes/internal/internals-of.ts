@@ -11,9 +11,9 @@ import {
   INTERNALS,
   otherReleaseError,
   RELEASE,
-  REVEAL,
+  ON_INTERNALS,
   type Internals,
-  type Revealing,
+  type OnInternalsOption,
   type SessionInternals,
 } from '../../client/internals.js';
 import { Diagnostics } from '../../engine/shared/diagnostics.js';
@@ -72,7 +72,7 @@ export async function openSessionOf(client: Pick<Client, 'session'>, options: Se
     Object.assign(wrapper, { internals: checked(internals), waiting: undefined });
     for (const callback of waiting) callback();
   };
-  const revealing: SessionOptions & Revealing = { ...options, [REVEAL]: learn };
+  const revealing: SessionOptions & OnInternalsOption = { ...options, [ON_INTERNALS]: learn };
   const session = await client.session(revealing);
   try {
     // The wrapper may not have passed the options on.

@@ -15,7 +15,7 @@ export interface Readiness {
  * session timeout that the cluster refuses: the recipe would never start, so that error ends the
  * process like any other invalid option, unless the application handles it.
  */
-export function createReadiness(): Readiness {
+export function createReadyPromise(): Readiness {
   const { promise, resolve, reject } = withResolvers<void>();
   return {
     promise,

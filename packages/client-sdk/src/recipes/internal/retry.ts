@@ -14,7 +14,7 @@ const PAUSE_MS = 250;
  * Returns the function that a retry loop awaits after each error. It waits before the next attempt,
  * and reports a loop that has been failing for the client's timeout.
  */
-export function retryPause(
+export function createRetryDelay(
   calls: object,
   signal: AbortSignal | undefined,
   { waitsFromStart = false }: { waitsFromStart?: boolean } = {},
@@ -27,7 +27,7 @@ export function retryPause(
 }
 
 /** Whether an error is transient: the cluster was unavailable, or a session has ended. */
-export function isPassing(error: unknown): boolean {
+export function isTransient(error: unknown): boolean {
   return isZklError(error) && (error.retryable || error.code === 'SESSION_EXPIRED' || error.code === 'SESSION_MOVED');
 }
 
@@ -37,25 +37,25 @@ export function isPassing(error: unknown): boolean {
  *
  * @throws `ABORTED` if the signal is aborted, `CLIENT_CLOSED`, and any other non-transient error.
  */
-export async function openPatiently(client: Pick<Client, 'session'>, options: SessionOptions): Promise<Session> {
-  let pauseAfter: ReturnType<typeof retryPause> | undefined;
+export async function openSessionWithRetry(client: Pick<Client, 'session'>, options: SessionOptions): Promise<Session> {
+  let pauseAfter: ReturnType<typeof createRetryDelay> | undefined;
   for (;;) {
     const isLast = drainOf(client).isOverdue;
     const opening = openSessionOf(client, options);
-    pauseAfter ??= retryPause(client, options.signal, { waitsFromStart: true });
+    pauseAfter ??= createRetryDelay(client, options.signal, { waitsFromStart: true });
     try {
       return await opening;
     } catch (error) {
-      if (isLast || options.signal?.aborted === true || !isPassing(error)) throw error;
+      if (isLast || options.signal?.aborted === true || !isTransient(error)) throw error;
       await pauseAfter(error);
     }
   }
 }
 
 /** Opens a mirror, retrying for as long as the cluster is unavailable. */
-export async function mirrorPatiently(calls: Pick<Calls, 'mirror'>, path: string): Promise<Mirror> {
+export async function openMirrorWithRetry(calls: Pick<Calls, 'mirror'>, path: string): Promise<Mirror> {
   const { closing } = drainOf(calls);
-  const pauseAfter = retryPause(calls, closing, { waitsFromStart: true });
+  const pauseAfter = createRetryDelay(calls, closing, { waitsFromStart: true });
   for (;;) {
     try {
       return await calls.mirror(path);

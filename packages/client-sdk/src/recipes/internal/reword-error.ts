@@ -1,5 +1,5 @@
 import { isZklError, makeError } from '../../base/api/zkl-error.js';
-import { partsOf } from '../../transport/errors/error-parts.js';
+import { errorPartsOf } from '../../transport/errors/error-parts.js';
 
 /**
  * Rewords the refusal of a recipe's write for the application, which has made no transaction and
@@ -7,18 +7,18 @@ import { partsOf } from '../../transport/errors/error-parts.js';
  *
  * @param call - The name of the application's call.
  */
-export function errorOfCall(call: string, error: unknown): unknown {
+export function rewordError(call: string, error: unknown): unknown {
   if (!isZklError(error)) return error;
-  const { refusal, ...parts } = partsOf(error);
+  const { refusal, ...parts } = errorPartsOf(error);
   if (refusal !== undefined) return makeError({ ...parts, message: `${call} failed: ${refusal}` });
   if (parts.variant !== 'parent') return error;
   const message = `${call} failed: ${parts.message}`;
   return makeError({ ...parts, message, hint: 'Create it first', variant: 'default' });
 }
 
-/** Like {@link errorOfCall}, as the argument of a promise's `catch`. */
+/** Like {@link rewordError}, as the argument of a promise's `catch`. */
 export function failAs(call: string): (error: unknown) => never {
   return (error) => {
-    throw errorOfCall(call, error);
+    throw rewordError(call, error);
   };
 }

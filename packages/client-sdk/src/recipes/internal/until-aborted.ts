@@ -1,6 +1,6 @@
 import { checkCallOptions } from '../../base/options/call-arguments.js';
 import { isZklError, recaptureStack, waitTimeout } from '../../base/api/zkl-error.js';
-import { badArguments, show } from '../../base/options/validate.js';
+import { badArguments, describeValue } from '../../base/options/validate.js';
 import { JoinedSignal, dispose } from '../../base/signals/join-signals.js';
 import { onAbort } from '../../base/signals/on-abort.js';
 import type { Watch, WatchEvent } from '../../base/api/watch.js';
@@ -58,11 +58,17 @@ export async function untilEvent(
  * @param what - Decides when a shutdown ends the wait: see `Drain.wait`.
  * @throws {@link BadArgumentsError} if an option is invalid or unknown.
  */
-export function limitOf(call: string, path: string, options: CallOptions, via: object, what?: 'lock' | 'event'): Wait {
+export function waitLimitOf(
+  call: string,
+  path: string,
+  options: CallOptions,
+  via: object,
+  what?: 'lock' | 'event',
+): Wait {
   checkCallOptions(call, options, []);
   const { signal, timeoutMs = Infinity } = options;
   if (!(typeof timeoutMs === 'number' && timeoutMs >= 0))
-    throw badArguments(`Invalid timeoutMs: ${show(timeoutMs)}`, 'Pass 0 or more milliseconds');
+    throw badArguments(`Invalid timeoutMs: ${describeValue(timeoutMs)}`, 'Pass 0 or more milliseconds');
   const wait = drainOf(via).wait(what);
   if ((signal ?? wait.signal) === wait.signal && timeoutMs === Infinity) return wait;
   let timeout: DOMException | undefined;

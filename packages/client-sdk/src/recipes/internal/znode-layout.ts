@@ -5,11 +5,11 @@
 import type { ChangeType } from '@zkl/wire';
 
 /** The value of a znode, or undefined if the znode does not exist. */
-export type Value = Uint8Array | null | undefined;
+export type ZnodeValue = Uint8Array | null | undefined;
 
 /** A znode as it is, or as it once was. */
 export interface ZnodeVersion {
-  readonly data: Value;
+  readonly data: ZnodeValue;
   readonly container?: boolean;
   readonly ttlMs?: number | undefined;
   /** Known only for the present version. */
@@ -17,14 +17,14 @@ export interface ZnodeVersion {
 }
 
 /** Is shown each version of each znode, and marks the paths of which that version is evidence. */
-export type Layout = (path: string, version: ZnodeVersion, mark: (path: string, policy: Policy) => void) => void;
+export type Layout = (path: string, version: ZnodeVersion, mark: (path: string, policy: UndoPolicy) => void) => void;
 
 /** A change of a znode that is not ephemeral. */
 export interface ZnodeChange {
   readonly type: ChangeType;
   readonly path: string;
-  readonly before: Value;
-  readonly after: Value;
+  readonly before: ZnodeValue;
+  readonly after: ZnodeValue;
   /** Undefined if it is unknown, because the servers have forgotten the change. */
   readonly zxid: bigint | undefined;
   /** All changes of the same write, in order. Empty if the servers have forgotten it. */
@@ -55,7 +55,7 @@ export type Attribution = 'recipe' | 'presumed' | 'unknown' | 'other';
 /** What `undo` knows about a znode when it comes to one of its changes. */
 export interface ChangeContext {
   /** What the znode would be without the changes that are taken back. */
-  readonly kept: Value;
+  readonly kept: ZnodeValue;
   /** The znode is still the one of the state that `undo` goes back to. */
   readonly isEarlier: boolean;
   /** The user has named this path. */
@@ -75,7 +75,7 @@ export interface KeepLatest {
   /** Undefined for the usual answer: `recipe` for a creation or an expiry, or else `other`. */
   readonly attributionOf?: (change: ZnodeChange, context: ChangeContext) => Attribution | undefined;
   /** Whether `next` is an earlier state than `now`, which only a forced import or copy writes. */
-  readonly isRewind?: (now: Value, next: Value) => boolean;
+  readonly isRewind?: (now: ZnodeValue, next: ZnodeValue) => boolean;
   /** It restricts the use of its parent, so both are created in one transaction. */
   readonly guardsParent?: boolean;
   /**
@@ -89,22 +89,21 @@ export interface KeepLatest {
    */
   readonly ifForgotten?: 'earlier' | 'empty';
   /** The value with which it returns after a deletion, if that must drop work in progress. */
-  readonly afterDeletion?: (kept: Value) => Uint8Array | undefined;
+  readonly afterDeletion?: (kept: ZnodeValue) => Uint8Array | undefined;
   /** The path at which it returns after the deletion with this zxid. */
   readonly returnsAt?: (path: string, zxid: bigint) => string;
   /** A value that supersedes every one that was written up to `zxid`, if there is such a value. */
-  readonly superseding?: (known: Value, zxid: bigint, presentZxid: bigint) => Uint8Array | undefined;
+  readonly superseding?: (known: ZnodeValue, zxid: bigint, presentZxid: bigint) => Uint8Array | undefined;
 }
 
 /** What `undo` does with a znode. Without a mark, it is the application's data, and goes back. */
-export type Policy =
+export type UndoPolicy =
   | { readonly kind: 'rewind' }
   | KeepLatest
   /** It is valid only for the clients that are running, so it is neither restored nor deleted. */
   | { readonly kind: 'never' };
 
-export const REWIND: Policy = { kind: 'rewind' };
-export const NEVER: Policy = { kind: 'never' };
+export const NEVER: UndoPolicy = { kind: 'never' };
 
 export function parentOf(path: string): string {
   return path.slice(0, path.lastIndexOf('/'));

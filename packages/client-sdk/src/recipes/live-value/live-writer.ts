@@ -1,7 +1,7 @@
 import type { CallOptions } from '../../base/api/call-options.js';
 import type { GetResult } from '../../base/api/results.js';
 import { checkArguments, checkCallOptions } from '../../base/options/call-arguments.js';
-import { badArguments, show } from '../../base/options/validate.js';
+import { badArguments, describeValue } from '../../base/options/validate.js';
 import type { Client } from '../../client/api/client.js';
 import { convert, encodeEdit, type Codec } from '../../client/typed-znode/codec.js';
 import type { UpdateResult } from '../../client/typed-znode/typed-node.js';
@@ -26,7 +26,8 @@ export class LiveWriter<T> {
   update(fn: (value: T) => T | Promise<T>, options: CallOptions, extra?: unknown): Promise<UpdateResult<T>> {
     checkArguments('update(fn, options)', options, extra);
     checkCallOptions('update', options, []);
-    if (typeof fn !== 'function') throw badArguments(`Invalid function for update: ${show(fn)}`, 'Pass a function');
+    if (typeof fn !== 'function')
+      throw badArguments(`Invalid function for update: ${describeValue(fn)}`, 'Pass a function');
     return updateZnode(this.#client, this.#path, {
       ifMissing: 'createWithParents',
       call: sharedDeadline(options),

@@ -3,17 +3,17 @@ import type { TurnReply } from '@zkl/wire';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { withResolvers } from '../../base/promises/with-resolvers.js';
 import { MemoryQueue, QUEUE_PATH } from '../../testing/memory-queue.js';
-import { Contender, holdIfFree, untilFirst, type QueueTerms } from './contender.js';
-import { LOOK } from './entries-ahead.js';
+import { Contender, acquireIfFree, untilFirst, type QueueOptions } from './contender.js';
+import { QUEUE_PAGE_SIZE } from './entries-ahead.js';
 
-const LOCK: QueueTerms = { folder: QUEUE_PATH, prefix: 'lock-', isParentRequired: true };
-const READ: QueueTerms = { ...LOCK, prefix: 'read-', waitsFor: (prefix) => prefix !== 'read-' };
+const LOCK: QueueOptions = { parentPath: QUEUE_PATH, prefix: 'lock-', isParentRequired: true };
+const READ: QueueOptions = { ...LOCK, prefix: 'read-', waitsFor: (prefix) => prefix !== 'read-' };
 
 let queue: MemoryQueue;
 beforeEach(() => void (queue = new MemoryQueue()));
 
 /** Joins the queue and waits. The state is `waits`, `holds`, `removed` or an error. */
-async function join(terms: QueueTerms = LOCK) {
+async function join(terms: QueueOptions = LOCK) {
   const entry = await Contender.join(queue.session, terms, undefined, true);
   const outcome = entry.untilFree(undefined).then(
     (isFree) => (isFree ? 'holds' : 'removed'),
@@ -88,7 +88,7 @@ it.each([
 describe('a waiter in a long queue that the server will not notify', () => {
   let earlier: string[];
   beforeEach(() => {
-    earlier = Array.from({ length: LOOK }, () => queue.add());
+    earlier = Array.from({ length: QUEUE_PAGE_SIZE }, () => queue.add());
     queue.turn = Promise.resolve(undefined);
   });
 
@@ -160,7 +160,7 @@ it('an acquisition joins again after losing its entry, and leaves on an abort', 
 });
 
 it('of two tries that both join, one holds the lock and the other leaves', async () => {
-  const [first, second] = await Promise.all([holdIfFree(queue.session, LOCK), holdIfFree(queue.session, LOCK)]);
+  const [first, second] = await Promise.all([acquireIfFree(queue.session, LOCK), acquireIfFree(queue.session, LOCK)]);
   expect([first?.token, second, queue.paths.length]).toEqual([1n, undefined, 1]);
   await first?.release();
   expect(queue.paths).toEqual([]);
@@ -196,7 +196,7 @@ it('a join that is aborted on its way leaves no entry', async () => {
 
 it('a try succeeds behind entries that do not block it', async () => {
   queue.add('read-');
-  const holding = await holdIfFree(queue.session, READ);
+  const holding = await acquireIfFree(queue.session, READ);
   expect(holding?.token).toBe(2n);
   await holding?.release();
 });
@@ -216,7 +216,7 @@ it('an entry is not free if its session expires during the read', async () => {
 
 it('a try does not report a held lock if its session expires during the read', async () => {
   queue.add();
-  const trying = holdIfFree(queue.session, LOCK);
+  const trying = acquireIfFree(queue.session, LOCK);
   queue.expiry.abort();
   await expect(trying).rejects.toBe(queue.expiry.signal.reason);
 });

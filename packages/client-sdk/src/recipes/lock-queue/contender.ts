@@ -6,19 +6,19 @@ import type { Turn } from '../../engine/stream/connection/stream-lock-waiters.js
 import type { Session } from '../../client/api/session.js';
 import { SessionHolding, type AcquireOptions } from '../internal/ownership/holding.js';
 import { observedHolding, observedWait } from './lock-telemetry.js';
-import { giveBack, PATIENTLY, sendNow, type OwnZnode } from '../internal/ownership/own-znode.js';
-import { Removal, type OnLoss, type SetListener } from '../internal/ownership/deletion-watch.js';
-import { LOOK, PlacesAhead, type Ahead } from './entries-ahead.js';
+import { releaseZnode, RECIPE_CALL_OPTIONS, sendNow, type OwnZnode } from '../internal/ownership/own-znode.js';
+import { DeletionWatch, type OnLoss, type SetListener } from '../internal/ownership/deletion-watch.js';
+import { QUEUE_PAGE_SIZE, EntriesAhead, type Ahead } from './entries-ahead.js';
 import { readFront, type Front } from './queue-front.js';
 import { trackHolder, trackWait, type HolderKind } from './self-deadlock.js';
-import { takePlace, type OwnPlace, type PlaceTerms } from './create-entry.js';
-import { limitOf, untilAborted } from '../internal/until-aborted.js';
+import { createEntry, type OwnEntry, type EntryOptions } from './create-entry.js';
+import { waitLimitOf, untilAborted } from '../internal/until-aborted.js';
 import { closedError } from '../../engine/work/drain.js';
-import { INTERNAL_CALL } from '../../base/call-markers/internal-call.js';
+import { IGNORED_BY_HANDOVERS } from '../../base/call-markers/internal-call.js';
 import { afterHandovers, handOver, takeOver } from '../internal/handover.js';
 
 /** The queue to join, and the entries to wait for. */
-export interface QueueTerms extends PlaceTerms {
+export interface QueueOptions extends EntryOptions {
   /**
    * Whether earlier entries with this name prefix block this contender. Default: all earlier
    * entries do.
@@ -70,9 +70,9 @@ type End =
  */
 export class Contender implements OwnZnode {
   readonly #session: Session;
-  readonly #terms: QueueTerms;
+  readonly #options: QueueOptions;
   /** Undefined if the queue was empty, because that entry never waits. */
-  readonly #ahead: PlacesAhead | undefined;
+  readonly #ahead: EntriesAhead | undefined;
   readonly path: string;
   /** The zxid that created the entry. It increases from holder to holder: the fencing token. */
   readonly czxid: bigint;
@@ -86,11 +86,11 @@ export class Contender implements OwnZnode {
   /** This entry has waited, so the entries behind it may have seen others ahead of it. */
   #hasWaited = false;
   /** The watch on this contender's own entry, started when it first has to wait. */
-  #removal: Removal | undefined;
+  #deletionWatch: DeletionWatch | undefined;
 
-  constructor(session: Session, terms: QueueTerms, own: OwnPlace) {
+  constructor(session: Session, queueOptions: QueueOptions, own: OwnEntry) {
     this.#session = session;
-    this.#terms = terms;
+    this.#options = queueOptions;
     this.path = own.path;
     this.czxid = own.czxid;
     this.#seenAt = own.czxid;
@@ -98,7 +98,7 @@ export class Contender implements OwnZnode {
     this.#isFirst = own.countBefore === 0;
     if (this.#isFirst) return;
     this.#turn = own.turn;
-    this.#ahead = new PlacesAhead(session, terms.folder, own, terms.waitsFor);
+    this.#ahead = new EntriesAhead(session, queueOptions.parentPath, own, queueOptions.waitsFor);
   }
 
   /**
@@ -110,31 +110,31 @@ export class Contender implements OwnZnode {
    */
   static join(
     session: Session,
-    terms: QueueTerms,
+    queueOptions: QueueOptions,
     signal: AbortSignal | undefined,
     mayAwaitTurn?: boolean,
   ): Promise<Contender>;
   static join(
     session: Session,
-    terms: QueueTerms,
+    queueOptions: QueueOptions,
     signal: AbortSignal | undefined,
     mayAwaitTurn: false,
     seen: Front | undefined,
   ): Promise<Contender | undefined>;
   static async join(
     session: Session,
-    terms: QueueTerms,
+    queueOptions: QueueOptions,
     signal: AbortSignal | undefined,
     mayAwaitTurn = false,
     seen?: Front,
   ): Promise<Contender | undefined> {
     signal?.throwIfAborted();
-    const joining = takePlace(session, terms, mayAwaitTurn, seen);
+    const creation = createEntry(session, queueOptions, mayAwaitTurn, seen);
     try {
-      const own = await untilAborted(joining, signal);
-      return own && new Contender(session, terms, own);
+      const own = await untilAborted(creation, signal);
+      return own && new Contender(session, queueOptions, own);
     } catch (error) {
-      joining.then((late) => late && giveBack(session, late)).catch(() => undefined);
+      creation.then((late) => late && releaseZnode(session, late)).catch(() => undefined);
       throw error;
     }
   }
@@ -142,39 +142,42 @@ export class Contender implements OwnZnode {
   /** Whether no entry blocks this one. Undefined if another client has deleted this entry. */
   async isFree(): Promise<boolean | undefined> {
     if (this.#isFirst) return true;
-    const ahead = await this.#look();
-    return ahead === undefined ? undefined : ahead.inTheWay === undefined;
+    const ahead = await this.#readQueue();
+    return ahead === undefined ? undefined : ahead.blocker === undefined;
   }
 
   /** Waits until no entry blocks this one. False if another client deleted this entry meanwhile. */
   async untilFree(signal: AbortSignal | undefined): Promise<boolean> {
     if (!this.#isFirst && !(await this.#untilUnblocked(signal))) return false;
-    const catchingUp = this.#terms.isInternal ? undefined : takeOver(this.#session, this.#terms.folder, { signal });
+    const catchingUp = this.#options.isInternal
+      ? undefined
+      : takeOver(this.#session, this.#options.parentPath, { signal });
     if (catchingUp !== undefined) await catchingUp;
     return true;
   }
 
   async #untilUnblocked(signal: AbortSignal | undefined): Promise<boolean> {
-    const { folder, holder } = this.#terms;
-    using _ = holder === undefined ? undefined : trackWait(this.#session, folder);
+    const { parentPath, holder } = this.#options;
+    using _ = holder === undefined ? undefined : trackWait(this.#session, parentPath);
     if (this.#turn !== undefined) await this.#untilTurn(this.#turn, signal);
     // A lost connection brings all its waiters here at once. If each of them listed a long queue,
     // the session's other calls would wait for seconds behind those reads.
-    let triesGuess = this.#turn !== undefined && this.countBefore >= LOOK;
+    let triesGuess = this.#turn !== undefined && this.countBefore >= QUEUE_PAGE_SIZE;
     while (!this.#isFirst) {
       const guess = this.#hasWaited ? undefined : this.#ahead!.guess(this.countBefore);
       this.#hasWaited = true;
-      const ahead = guess ?? (await untilAborted(this.#look(triesGuess), signal));
+      const ahead = guess ?? (await untilAborted(this.#readQueue(triesGuess), signal));
       triesGuess = false;
       if (ahead === undefined) return false;
-      const { inTheWay, isNext, isSecond } = ahead;
-      if (inTheWay === undefined) return true;
+      const { blocker, isNext, isSecond } = ahead;
+      if (blocker === undefined) return true;
       // Watch our own entry first, so that if both entries are deleted, its event arrives first.
-      if (this.#terms.checksOwnEntry !== true) this.#removal ??= new Removal(this.#session, this, this.#seenAt);
-      const end = await this.#untilGone(`${folder}/${inTheWay.name}`, ahead.zxid, ahead === guess, signal);
+      if (this.#options.checksOwnEntry !== true)
+        this.#deletionWatch ??= new DeletionWatch(this.#session, this, this.#seenAt);
+      const end = await this.#untilDeleted(`${parentPath}/${blocker.name}`, ahead.zxid, ahead === guess, signal);
       this.#session.signal.throwIfAborted();
-      if (this.#removal?.failure !== undefined) throw this.#removal.failure;
-      if (this.#removal?.isKnown === true) return false;
+      if (this.#deletionWatch?.failure !== undefined) throw this.#deletionWatch.failure;
+      if (this.#deletionWatch?.isKnown === true) return false;
       if (end === 'isUnknown' || (end === 'isGone' && !isSecond)) continue;
       this.#isFirst = isNext;
       return true;
@@ -190,23 +193,23 @@ export class Contender implements OwnZnode {
    */
   hold(stop?: AbortSignal, listener?: SetListener): SessionHolding {
     const follow = (callback: OnLoss): (() => void) => {
-      this.#removal ??= new Removal(this.#session, this, this.#seenAt, listener);
-      return this.#removal.tell(callback);
+      this.#deletionWatch ??= new DeletionWatch(this.#session, this, this.#seenAt, listener);
+      return this.#deletionWatch.subscribe(callback);
     };
-    const { folder, holder } = this.#terms;
+    const { parentPath, holder } = this.#options;
     const leave = (handover: HandoverOptions | undefined): Promise<void> =>
-      handover ? handOver(this.#session, folder, () => this.leave(), handover) : this.leave();
+      handover ? handOver(this.#session, parentPath, () => this.leave(), handover) : this.leave();
     const holding = new SessionHolding(this.#session, this.czxid, leave, follow, stop);
-    if (holder !== undefined) holding.onStop(trackHolder(this.#session, folder, holder));
-    if (holder === 'handle') holding.asHandle(folder);
-    return observedHolding(this.#session, folder, holding);
+    if (holder !== undefined) holding.onStop(trackHolder(this.#session, parentPath, holder));
+    if (holder === 'handle') holding.asHandle(parentPath);
+    return observedHolding(this.#session, parentPath, holding);
   }
 
   /** Deletes the entry. Does nothing if it is already gone. */
   leave(): Promise<void> {
-    this.#removal?.ignore();
-    if (!this.#isFirst || !this.#hasWaited) return giveBack(this.#session, this);
-    return this.#leaveMarked().then((hasLeft) => (hasLeft ? undefined : giveBack(this.#session, this)));
+    this.#deletionWatch?.ignore();
+    if (!this.#isFirst || !this.#hasWaited) return releaseZnode(this.#session, this);
+    return this.#leaveMarked().then((hasLeft) => (hasLeft ? undefined : releaseZnode(this.#session, this)));
   }
 
   /** Leaves without waiting for the result. */
@@ -223,9 +226,9 @@ export class Contender implements OwnZnode {
     const leaving = this.#session.transaction().when(path, { czxid });
     try {
       const { committed } = await leaving
-        .set(path, this.#terms.data ?? null)
+        .set(path, this.#options.data ?? null)
         .delete(path)
-        .run(PATIENTLY);
+        .run(RECIPE_CALL_OPTIONS);
       return committed;
     } catch (error) {
       if (isZklError(error)) return false;
@@ -244,13 +247,13 @@ export class Contender implements OwnZnode {
     else this.#hasWaited = true;
   }
 
-  async #look(triesGuess = false): Promise<Ahead | undefined> {
+  async #readQueue(triesGuess = false): Promise<Ahead | undefined> {
     const confirmed = triesGuess ? await this.#ahead!.confirmGuess(this.countBefore) : undefined;
-    const ahead = confirmed ?? (await this.#ahead!.look());
+    const ahead = confirmed ?? (await this.#ahead!.read());
     this.#session.signal.throwIfAborted();
     if (ahead === undefined) return undefined;
     this.#seenAt = ahead.zxid;
-    this.#isFirst = ahead.inTheWay === undefined && ahead.isNext;
+    this.#isFirst = ahead.blocker === undefined && ahead.isNext;
     return ahead;
   }
 
@@ -258,11 +261,11 @@ export class Contender implements OwnZnode {
    * Waits for the deletion of an entry. The watch starts at the zxid `from`, at which the entry was
    * seen, so the deletion cannot be missed.
    */
-  async #untilGone(path: string, from: bigint, isGuess: boolean, signal: AbortSignal | undefined): Promise<End> {
-    const watch = this.#session.watch(path, { ...INTERNAL_CALL, types: ['deleted'], from, stat: true });
+  async #untilDeleted(path: string, from: bigint, isGuess: boolean, signal: AbortSignal | undefined): Promise<End> {
+    const watch = this.#session.watch(path, { ...IGNORED_BY_HANDOVERS, types: ['deleted'], from, stat: true });
     const events = watch[Symbol.asyncIterator]();
     try {
-      if (isGuess && !(await untilAborted(this.#ahead!.isThere(path), signal))) return 'isUnknown';
+      if (isGuess && !(await untilAborted(this.#ahead!.existsAhead(path), signal))) return 'isUnknown';
       const next = await untilAborted(untilAborted(events.next(), this.#session.signal), signal);
       if (next.done === true) throw closedError();
       const event = next.value;
@@ -283,16 +286,16 @@ export class Contender implements OwnZnode {
  * and deletes the entry in the background. If another client deletes the entry during the wait, it
  * joins again at the end of the queue.
  */
-export function untilFirst(session: Session, terms: QueueTerms, options: AcquireOptions): Promise<Contender> {
-  return observedWait(session, terms.folder, queue(session, terms, options));
+export function untilFirst(session: Session, queueOptions: QueueOptions, options: AcquireOptions): Promise<Contender> {
+  return observedWait(session, queueOptions.parentPath, queue(session, queueOptions, options));
 }
 
-async function queue(session: Session, terms: QueueTerms, options: AcquireOptions): Promise<Contender> {
-  using limit = limitOf('acquire', terms.folder, options, session);
+async function queue(session: Session, queueOptions: QueueOptions, options: AcquireOptions): Promise<Contender> {
+  using limit = waitLimitOf('acquire', queueOptions.parentPath, options, session);
   const { signal } = limit;
-  const isExclusive = terms.prefix === LOCK_ENTRY_PREFIX && terms.waitsFor === undefined;
+  const isExclusive = queueOptions.prefix === LOCK_ENTRY_PREFIX && queueOptions.waitsFor === undefined;
   for (;;) {
-    const contender = await Contender.join(session, terms, signal, isExclusive);
+    const contender = await Contender.join(session, queueOptions, signal, isExclusive);
     try {
       if (await contender.untilFree(signal)) return contender;
     } catch (error) {
@@ -308,37 +311,44 @@ async function queue(session: Session, terms: QueueTerms, options: AcquireOption
  */
 async function joinIfFree(
   session: Session,
-  terms: QueueTerms,
+  queueOptions: QueueOptions,
   signal: AbortSignal | undefined,
 ): Promise<Contender | undefined> {
   for (let racesLost = 0; ; racesLost += 1) {
     signal?.throwIfAborted();
-    const read = (): Promise<Front> => readFront(session, terms.folder, PATIENTLY, terms.waitsFor);
-    const front = await untilAborted(afterHandovers(session, terms.folder, read), signal);
+    const read = (): Promise<Front> =>
+      readFront(session, queueOptions.parentPath, RECIPE_CALL_OPTIONS, queueOptions.waitsFor);
+    const front = await untilAborted(afterHandovers(session, queueOptions.parentPath, read), signal);
     session.signal.throwIfAborted();
     if (front.first !== undefined) return undefined;
     // Readers and unrelated children can defeat the condition for ever while the lock is available,
     // so it is dropped in the end, and sooner if there are such children.
     const racesMax = (front.parent?.numChildren ?? 0) === 0 ? 8 : 2;
-    const contender = await Contender.join(session, terms, signal, false, racesLost < racesMax ? front : undefined);
+    const contender = await Contender.join(
+      session,
+      queueOptions,
+      signal,
+      false,
+      racesLost < racesMax ? front : undefined,
+    );
     if (contender !== undefined) return contender;
   }
 }
 
 /** Acquires without waiting. Mutual exclusion rests on the check after the join alone. */
-export async function holdIfFree(
+export async function acquireIfFree(
   session: Session,
-  terms: QueueTerms,
+  queueOptions: QueueOptions,
   given?: AbortSignal,
 ): Promise<SessionHolding | undefined> {
-  using limit = limitOf('tryAcquire', terms.folder, { signal: given }, session);
+  using limit = waitLimitOf('tryAcquire', queueOptions.parentPath, { signal: given }, session);
   const { signal } = limit;
-  const contender = await joinIfFree(session, terms, signal);
+  const contender = await joinIfFree(session, queueOptions, signal);
   if (contender === undefined) return undefined;
   let holding: SessionHolding | undefined;
   try {
     if (await untilAborted(contender.isFree(), signal)) {
-      await takeOver(session, terms.folder, { signal });
+      await takeOver(session, queueOptions.parentPath, { signal });
       holding = contender.hold();
     }
   } finally {

@@ -5,22 +5,22 @@ import { isZklError } from '../../base/api/zkl-error.js';
 import { IMPLICIT_CONTAINER } from '../../base/call-markers/implicit-container.js';
 import { internalsOf } from '../internal/internals-of.js';
 import type { Turn } from '../../engine/stream/connection/stream-lock-waiters.js';
-import { explainMissing, foldersAbove, PATIENTLY, type OwnZnode } from '../internal/ownership/own-znode.js';
+import { explainMissing, ancestorsOf, RECIPE_CALL_OPTIONS, type OwnZnode } from '../internal/ownership/own-znode.js';
 import { parseEntryName } from '@zkl/wire/internal';
-import type { Place } from './entries-ahead.js';
+import type { QueueEntry } from './entries-ahead.js';
 import type { Front } from './queue-front.js';
-import { errorOfCall } from '../internal/reword-error.js';
+import { rewordError } from '../internal/reword-error.js';
 
 /** Describes the queue entry to create. */
-export interface PlaceTerms {
+export interface EntryOptions {
   /** The application's call, for errors. Default: `acquire` or `tryAcquire`. */
   readonly call?: string;
   /** The parent znode of the queue, which is created on demand. */
-  readonly folder: string;
+  readonly parentPath: string;
   /** The data of the parent znode, if it has to be created. Default: none. */
-  readonly folderData?: string | undefined;
+  readonly parentData?: string | undefined;
   /** The recipe itself writes to the parent znode, so a write must not make that persistent. */
-  readonly setsFolderData?: boolean;
+  readonly setsParentData?: boolean;
   /** Fail with `NO_NODE` instead of creating the parent znode and its ancestors as containers. */
   readonly isParentRequired?: boolean;
   /** The part of the entry's name before the sequence number. */
@@ -32,21 +32,21 @@ export interface PlaceTerms {
 }
 
 /** A queue entry that this client created. */
-export interface OwnPlace extends Place, OwnZnode {
+export interface OwnEntry extends QueueEntry, OwnZnode {
   /** The length of the queue before this entry was added. */
   readonly countBefore: number;
   /** Set if the server was asked to report when this entry is the first. */
   readonly turn: Turn | undefined;
-  /** The results of the terms' `reads`. */
+  /** The results of the option `reads`. */
   readonly stats: readonly (Stat | undefined)[] | undefined;
 }
 
 /** A per-session cache of znodes that were seen to exist. They may have been deleted since. */
 interface Known {
   /** The znodes one level above the queues' parent znodes. */
-  readonly parents: Set<string>;
+  readonly grandparents: Set<string>;
   /** The queues' parent znodes, each with the time at which a join last found it. */
-  readonly folders: Map<string, number>;
+  readonly parentsSeenAt: Map<string, number>;
 }
 
 const knownBy = new WeakMap<Session, Known>();
@@ -67,41 +67,47 @@ const SEQUENTIAL = { mode: 'ephemeralSequential' } as const;
  * @param mayAwaitTurn - The caller will wait until the entry is the first.
  * @param seen - Join only if no child has come or gone since this read; otherwise return undefined.
  */
-export async function takePlace(
+export async function createEntry(
   session: Session,
-  terms: PlaceTerms,
+  options: EntryOptions,
   mayAwaitTurn: boolean,
   seen?: Front,
-): Promise<OwnPlace | undefined> {
-  const { folder, isParentRequired = false } = terms;
-  const parent = folder.slice(0, folder.lastIndexOf('/'));
-  if (!knownBy.has(session)) knownBy.set(session, { parents: new Set(), folders: new Map() });
-  const { parents, folders } = knownBy.get(session)!;
+): Promise<OwnEntry | undefined> {
+  const { parentPath, isParentRequired = false } = options;
+  const grandparent = parentPath.slice(0, parentPath.lastIndexOf('/'));
+  if (!knownBy.has(session)) knownBy.set(session, { grandparents: new Set(), parentsSeenAt: new Map() });
+  const { grandparents, parentsSeenAt } = knownBy.get(session)!;
   let missing =
-    isParentRequired || parents.has(parent) || seen?.parent !== undefined ? [] : await missingAbove(session, folder);
-  for (let isRecent = performance.now() < (folders.get(folder) ?? -Infinity) + RECENT_MS; ; isRecent = false) {
+    isParentRequired || grandparents.has(grandparent) || seen?.parent !== undefined
+      ? []
+      : await findMissingAncestors(session, parentPath);
+  for (
+    let isRecent = performance.now() < (parentsSeenAt.get(parentPath) ?? -Infinity) + RECENT_MS;
+    ;
+    isRecent = false
+  ) {
     try {
       const isThere = seen === undefined ? isRecent || isParentRequired : seen.parent !== undefined;
-      const joined = joining(session, terms, isThere ? undefined : missing, seen).commit(PATIENTLY);
+      const joined = joinTransaction(session, options, isThere ? undefined : missing, seen).commit(RECIPE_CALL_OPTIONS);
       const turn = mayAwaitTurn ? internalsOf(session).session?.awaitTurn() : undefined;
       const result = await joined;
       if (seen !== undefined && result.branch === 'else') return undefined;
-      if (parents.size === KNOWN_MAX) parents.clear();
-      if (folders.size === KNOWN_MAX) folders.clear();
-      parents.add(parent);
-      if (result.results[0]?.kind === 'existed') folders.set(folder, performance.now());
-      return placeIn(result, terms, turn);
+      if (grandparents.size === KNOWN_MAX) grandparents.clear();
+      if (parentsSeenAt.size === KNOWN_MAX) parentsSeenAt.clear();
+      grandparents.add(grandparent);
+      if (result.results[0]?.kind === 'existed') parentsSeenAt.set(parentPath, performance.now());
+      return createdEntryOf(result, options, turn);
     } catch (error) {
-      folders.delete(folder);
+      parentsSeenAt.delete(parentPath);
       if (isRecent && isZklError(error, 'NO_NODE')) continue;
       // The entry may exist although we never learned its name. Only closing the session can delete
       // it.
       if (isZklError(error) && error.outcome === 'unknown') await session.close();
       // If the transaction already created every ancestor, the missing znode is the client's
       // chroot.
-      if (!isZklError(error, 'NO_NODE') || isParentRequired || missing.length === foldersAbove(folder).length)
-        throw errorOfCall(terms.call ?? (seen ? 'tryAcquire' : 'acquire'), explainMissing(error, missing));
-      missing = await missingAbove(session, folder);
+      if (!isZklError(error, 'NO_NODE') || isParentRequired || missing.length === ancestorsOf(parentPath).length)
+        throw rewordError(options.call ?? (seen ? 'tryAcquire' : 'acquire'), explainMissing(error, missing));
+      missing = await findMissingAncestors(session, parentPath);
     }
   }
 }
@@ -111,12 +117,14 @@ export async function takePlace(
  * read was stale, the transaction just fails. Absence is confirmed by a linearizable read, because
  * the caller may lack the permission to create the ancestor.
  */
-async function missingAbove(session: Session, folder: string): Promise<string[]> {
-  let missing = foldersAbove(folder);
-  const early = await internalsOf(session).session?.streams?.findMissing(missing, PATIENTLY.timeoutMs);
+async function findMissingAncestors(session: Session, parentPath: string): Promise<string[]> {
+  let missing = ancestorsOf(parentPath);
+  const early = await internalsOf(session).session?.streams?.findMissing(missing, RECIPE_CALL_OPTIONS.timeoutMs);
   if (early !== undefined) return early;
   for (const consistency of ['local', 'linearizable'] as const) {
-    const stats = await Promise.all(missing.map((path) => session.exists(path, { ...PATIENTLY, consistency })));
+    const stats = await Promise.all(
+      missing.map((path) => session.exists(path, { ...RECIPE_CALL_OPTIONS, consistency })),
+    );
     missing = missing.filter((_, at) => stats[at] === undefined);
   }
   return missing;
@@ -126,46 +134,46 @@ async function missingAbove(session: Session, folder: string): Promise<string[]>
  * @param missing - The ancestors to create. Undefined if the parent znode is expected to exist,
  *   which halves the size of the transaction.
  */
-function joining(
+function joinTransaction(
   session: Session,
-  terms: PlaceTerms,
+  options: EntryOptions,
   missing: readonly string[] | undefined,
   seen: Front | undefined,
 ): Transaction {
-  const { folder } = terms;
+  const { parentPath } = options;
   const steps = session.transaction();
   if (missing !== undefined) {
-    steps.when(folder, { exists: false });
+    steps.when(parentPath, { exists: false });
     for (const above of missing) steps.create(above, null, { ...IMPLICIT_CONTAINER, ifAbsent: true });
-    const mode = terms.setsFolderData === true ? CONTAINER : IMPLICIT_CONTAINER;
-    addEntry(steps.create(folder, terms.folderData ?? null, mode), terms);
+    const mode = options.setsParentData === true ? CONTAINER : IMPLICIT_CONTAINER;
+    addEntry(steps.create(parentPath, options.parentData ?? null, mode), options);
     if (seen !== undefined) return steps.otherwise();
     steps.otherwise();
   } else if (seen?.parent !== undefined) {
-    steps.when(folder, { czxid: seen.parent.czxid }).when(folder, { cversion: seen.parent.cversion });
+    steps.when(parentPath, { czxid: seen.parent.czxid }).when(parentPath, { cversion: seen.parent.cversion });
   }
-  addEntry(steps.exists(folder), terms);
+  addEntry(steps.exists(parentPath), options);
   return seen === undefined ? steps : steps.otherwise();
 }
 
 /** Adds the steps that create an entry to a transaction. */
-export function addEntry(steps: Transaction, { folder, prefix, data, reads }: PlaceTerms): void {
-  steps.create(`${folder}/${prefix}`, data ?? null, SEQUENTIAL);
+export function addEntry(steps: Transaction, { parentPath, prefix, data, reads }: EntryOptions): void {
+  steps.create(`${parentPath}/${prefix}`, data ?? null, SEQUENTIAL);
   reads?.forEach((path) => steps.exists(path));
 }
 
 /** @param at - The index of the entry's creation among the results. Default: the last creation. */
-export function placeIn(
+export function createdEntryOf(
   { results, zxid }: TransactionResult,
-  { folder, prefix, reads }: PlaceTerms,
+  { parentPath, prefix, reads }: EntryOptions,
   turn?: Turn,
   at = -1 - (reads?.length ?? 0),
-): OwnPlace {
+): OwnEntry {
   const [found, created] = [results[0], results.at(at)];
-  const place = created?.kind === 'created' ? parseEntryName(created.path.slice(folder.length + 1)) : undefined;
-  if (created?.kind !== 'created' || place === undefined)
-    throw new Error(`The server did not return the new queue entry under ${folder}`);
+  const entry = created?.kind === 'created' ? parseEntryName(created.path.slice(parentPath.length + 1)) : undefined;
+  if (created?.kind !== 'created' || entry === undefined)
+    throw new Error(`The server did not return the new queue entry under ${parentPath}`);
   const countBefore = found?.kind === 'existed' ? (found.stat?.numChildren ?? Infinity) : 0;
   const stats = reads && results.slice(-reads.length).map((read) => (read.kind === 'existed' ? read.stat : undefined));
-  return { name: place.name, prefix, number: place.number, path: created.path, czxid: zxid, countBefore, turn, stats };
+  return { name: entry.name, prefix, number: entry.number, path: created.path, czxid: zxid, countBefore, turn, stats };
 }

@@ -1,7 +1,7 @@
 import { parseEntryName } from '@zkl/wire/internal';
 import { expect, it, vi } from 'vitest';
 import { MemoryQueue, QUEUE_PATH } from '../../testing/memory-queue.js';
-import { PlacesAhead } from './entries-ahead.js';
+import { EntriesAhead } from './entries-ahead.js';
 import { readFront } from './queue-front.js';
 
 /** Consecutive children with one prefix. Those with `gone-` are deleted, which leaves a gap. */
@@ -23,8 +23,8 @@ async function lookBehind(queue: MemoryQueue, prefix: string) {
   const { czxid } = (await queue.session.exists(path))!;
   const own = { ...parseEntryName(path.split('/')[2]!)!, path, czxid };
   const waitsFor = prefix === 'read-' ? (other: string) => other !== prefix : undefined;
-  const ahead = (await new PlacesAhead(queue.session, QUEUE_PATH, own, waitsFor).look())!;
-  return { ...ahead, blocker: ahead.inTheWay && `${QUEUE_PATH}/${ahead.inTheWay.name}` };
+  const ahead = (await new EntriesAhead(queue.session, QUEUE_PATH, own, waitsFor).read())!;
+  return { ...ahead, blocker: ahead.blocker && `${QUEUE_PATH}/${ahead.blocker.name}` };
 }
 
 it.each(['lock-', 'read-'])(

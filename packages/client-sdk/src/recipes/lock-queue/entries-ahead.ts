@@ -1,23 +1,23 @@
 import { formatEntryName, lockEntryOf, parseEntryName, type EntryName } from '@zkl/wire/internal';
 import type { Child, ChildrenPage, Stat } from '../../base/api/results.js';
 import type { Session } from '../../client/api/session.js';
-import { PATIENTLY, type OwnZnode } from '../internal/ownership/own-znode.js';
+import { RECIPE_CALL_OPTIONS, type OwnZnode } from '../internal/ownership/own-znode.js';
 
 /** The page size for listing a queue. Most queues fit into one page. */
-export const LOOK = 64;
+export const QUEUE_PAGE_SIZE = 64;
 /** The first character that sorts after all digits. */
 export const AFTER_DIGITS = ':';
 
 /** One queue entry: a sequential znode. */
-export type Place = EntryName;
+export type QueueEntry = EntryName;
 
 /** The queue entries among `names`, sorted by sequence number. */
-export function queueOf(names: readonly string[]): readonly Place[] {
+export function queueOf(names: readonly string[]): readonly QueueEntry[] {
   return names.flatMap((name) => parseEntryName(name) ?? []).sort((a, b) => a.number - b.number);
 }
 
 /** The queue entry of a child that was listed with its stat, if it is a contender. */
-export function contenderOf({ name, stat }: Child): Place | undefined {
+export function contenderOf({ name, stat }: Child): QueueEntry | undefined {
   return lockEntryOf(name, stat?.ephemeralOwner !== 0n);
 }
 
@@ -25,22 +25,22 @@ export function contenderOf({ name, stat }: Child): Place | undefined {
  * Whether a listing may jump over all names that continue this prefix with a digit. After a prefix
  * of only hexadecimal digits, or none, those would include kazoo's entries.
  */
-export function canSkip({ prefix }: Place): boolean {
+export function canSkip({ prefix }: QueueEntry): boolean {
   return /[^\da-f]/.test(prefix);
 }
 
 /** What is known about the entries ahead of our own. */
 export interface Ahead {
   /** The nearest earlier entry that blocks ours, which is the one to wait for. */
-  readonly inTheWay: Place | undefined;
+  readonly blocker: QueueEntry | undefined;
   /**
-   * No entry lies between `inTheWay` and ours; if `inTheWay` is undefined, no entry is ahead at
+   * No entry lies between `blocker` and ours; if `blocker` is undefined, no entry is ahead at
    * all. Also false if the listing was incomplete.
    */
   readonly isNext: boolean;
-  /** `inTheWay` is the only entry ahead of ours. Also false if the listing was incomplete. */
+  /** `blocker` is the only entry ahead of ours. Also false if the listing was incomplete. */
   readonly isSecond: boolean;
-  /** The zxid of a state that contained both `inTheWay` and our entry. */
+  /** The zxid of a state that contained both `blocker` and our entry. */
   readonly zxid: bigint;
 }
 
@@ -50,10 +50,10 @@ export interface Ahead {
  * first, and our nearest predecessors sort just below our sequence number. The whole queue is
  * listed only if there is a long gap in the numbers.
  */
-export class PlacesAhead {
+export class EntriesAhead {
   readonly #session: Session;
-  readonly #folder: string;
-  readonly #own: Place & OwnZnode;
+  readonly #parentPath: string;
+  readonly #own: QueueEntry & OwnZnode;
   readonly #waitsFor: ((prefix: string) => boolean) | undefined;
 
   /**
@@ -62,12 +62,12 @@ export class PlacesAhead {
    */
   constructor(
     session: Session,
-    folder: string,
-    own: Place & OwnZnode,
+    parentPath: string,
+    own: QueueEntry & OwnZnode,
     waitsFor: ((prefix: string) => boolean) | undefined,
   ) {
     this.#session = session;
-    this.#folder = folder;
+    this.#parentPath = parentPath;
     this.#own = own;
     this.#waitsFor = waitsFor;
   }
@@ -82,21 +82,21 @@ export class PlacesAhead {
   guess(count: number): Ahead | undefined {
     const { prefix, czxid } = this.#own;
     const number = this.#own.number - 1;
-    const inTheWay = { name: prefix + digits(number), prefix, number };
-    if (number < 0 || !this.#blocks(inTheWay)) return undefined;
-    return { inTheWay, isNext: true, isSecond: count === 1, zxid: czxid };
+    const blocker = { name: prefix + digits(number), prefix, number };
+    if (number < 0 || !this.#blocks(blocker)) return undefined;
+    return { blocker, isNext: true, isSecond: count === 1, zxid: czxid };
   }
 
   /** Whether the entry at `path` exists and is older than ours. */
-  async isThere(path: string): Promise<boolean> {
+  async existsAhead(path: string): Promise<boolean> {
     return this.#isOlder(await this.#session.exists(path, this.#options));
   }
 
-  /** Like `look`, but reads only our entry and the guessed one. Undefined unless both exist. */
+  /** Like `read`, but reads only our entry and the guessed one. Undefined unless both exist. */
   async confirmGuess(count: number): Promise<Ahead | undefined> {
     const guess = this.guess(count);
-    if (guess?.inTheWay === undefined) return undefined;
-    const reads = [{ exists: this.#own.path }, { exists: `${this.#folder}/${guess.inTheWay.name}` }] as const;
+    if (guess?.blocker === undefined) return undefined;
+    const reads = [{ exists: this.#own.path }, { exists: `${this.#parentPath}/${guess.blocker.name}` }] as const;
     const { answers, zxid } = await this.#session.multiRead(reads, this.#options);
     const [own, other] = answers.map((answer) => (answer.kind === 'failed' ? undefined : answer.stat));
     return own?.czxid === this.#own.czxid && this.#isOlder(other) ? { ...guess, zxid } : undefined;
@@ -107,26 +107,26 @@ export class PlacesAhead {
   }
 
   /** Reads the queue. Undefined if our entry has been deleted. */
-  async look(): Promise<Ahead | undefined> {
+  async read(): Promise<Ahead | undefined> {
     const { path, czxid, prefix } = this.#own;
     // Two pages are usually enough: the start of the queue, and the names that sort after all
     // entries with our prefix.
     const reads = [
       { exists: path },
-      { children: this.#folder, withStat: true, pageSize: LOOK },
-      { children: this.#folder, withStat: true, pageSize: LOOK, startAfter: prefix + AFTER_DIGITS },
+      { children: this.#parentPath, withStat: true, pageSize: QUEUE_PAGE_SIZE },
+      { children: this.#parentPath, withStat: true, pageSize: QUEUE_PAGE_SIZE, startAfter: prefix + AFTER_DIGITS },
     ] as const;
     const { answers, zxid } = await this.#session.multiRead(reads, this.#options);
     const [own, first, others] = answers;
     if (own.kind === 'failed') throw own.error;
     if (own.stat?.czxid !== czxid || first.kind === 'failed' || others.kind === 'failed') return undefined;
-    const inTheWay = await this.#last(first.page, others.page);
+    const blocker = await this.#last(first.page, others.page);
     const before = first.page.more ? undefined : this.#before(first.page);
-    const isSeen = before !== undefined && before.at(-1)?.name === inTheWay?.name;
+    const isSeen = before !== undefined && before.at(-1)?.name === blocker?.name;
     return {
-      inTheWay,
+      blocker,
       isNext: this.#waitsFor === undefined || isSeen,
-      isSecond: inTheWay !== undefined && before?.length === 1,
+      isSecond: blocker !== undefined && before?.length === 1,
       zxid,
     };
   }
@@ -135,37 +135,37 @@ export class PlacesAhead {
    * Finds the nearest earlier entry that blocks ours. The pages need not be read at the same zxid,
    * because earlier entries can only disappear and are never recreated.
    */
-  async #last(first: ChildrenPage, others: ChildrenPage): Promise<Place | undefined> {
-    let last: Place | undefined;
+  async #last(first: ChildrenPage, others: ChildrenPage): Promise<QueueEntry | undefined> {
+    let last: QueueEntry | undefined;
     // Skipped entries that are far ahead of ours matter only if no prefix has a near one.
     let hasSkippedFar = false;
     for (let page = first; ;) {
       last = later(last, this.#lastOf(page));
       const end = page.children.at(-1);
       if (!page.more || end === undefined) {
-        const isNear = last !== undefined && last.number >= this.#own.number - LOOK;
+        const isNear = last !== undefined && last.number >= this.#own.number - QUEUE_PAGE_SIZE;
         return hasSkippedFar && !isNear ? this.#lastOfAll() : last;
       }
-      const place = contenderOf(end);
-      if (place === undefined || !canSkip(place)) {
+      const entry = contenderOf(end);
+      if (entry === undefined || !canSkip(entry)) {
         page = await this.#page(end.name, 1_000);
         continue;
       }
-      if (this.#blocks(place)) {
-        const nearby = await this.#page(place.prefix + digits(this.#own.number - LOOK - 1));
+      if (this.#blocks(entry)) {
+        const nearby = await this.#page(entry.prefix + digits(this.#own.number - QUEUE_PAGE_SIZE - 1));
         // Other children among the entries can push our predecessor off this page.
-        const isCut = nearby.more && (nearby.children.at(-1)?.name ?? '') < place.prefix + digits(this.#own.number - 1);
+        const isCut = nearby.more && (nearby.children.at(-1)?.name ?? '') < entry.prefix + digits(this.#own.number - 1);
         const near = this.#lastOf(nearby);
         if (isCut) return this.#lastOfAll();
-        hasSkippedFar ||= near?.prefix !== place.prefix;
+        hasSkippedFar ||= near?.prefix !== entry.prefix;
         last = later(last, near);
       }
-      page = place.prefix === this.#own.prefix ? others : await this.#page(place.prefix + AFTER_DIGITS);
+      page = entry.prefix === this.#own.prefix ? others : await this.#page(entry.prefix + AFTER_DIGITS);
     }
   }
 
-  async #lastOfAll(): Promise<Place | undefined> {
-    let last: Place | undefined;
+  async #lastOfAll(): Promise<QueueEntry | undefined> {
+    let last: QueueEntry | undefined;
     let startAfter: string | undefined;
     for (;;) {
       const page = await this.#page(startAfter, 1_000);
@@ -175,32 +175,32 @@ export class PlacesAhead {
     }
   }
 
-  #page(startAfter: string | undefined, pageSize = LOOK): Promise<ChildrenPage> {
-    return this.#session.listChildren(this.#folder, { ...this.#options, withStat: true, startAfter, pageSize });
+  #page(startAfter: string | undefined, pageSize = QUEUE_PAGE_SIZE): Promise<ChildrenPage> {
+    return this.#session.listChildren(this.#parentPath, { ...this.#options, withStat: true, startAfter, pageSize });
   }
 
-  #lastOf(page: ChildrenPage): Place | undefined {
-    return this.#before(page).findLast((place) => this.#blocks(place));
+  #lastOf(page: ChildrenPage): QueueEntry | undefined {
+    return this.#before(page).findLast((entry) => this.#blocks(entry));
   }
 
-  #before({ children }: ChildrenPage): readonly Place[] {
+  #before({ children }: ChildrenPage): readonly QueueEntry[] {
     return children
       .flatMap((child) => contenderOf(child) ?? [])
       .filter(({ number }) => number < this.#own.number)
       .sort((a, b) => a.number - b.number);
   }
 
-  #blocks({ number, prefix }: Place): boolean {
+  #blocks({ number, prefix }: QueueEntry): boolean {
     return number < this.#own.number && (this.#waitsFor?.(prefix) ?? true);
   }
 
   /** A local read is enough, from any server that has applied the creation of our entry. */
   get #options() {
-    return { ...PATIENTLY, consistency: 'local', atLeast: this.#own.czxid } as const;
+    return { ...RECIPE_CALL_OPTIONS, consistency: 'local', atLeast: this.#own.czxid } as const;
   }
 }
 
-function later(a: Place | undefined, b: Place | undefined): Place | undefined {
+function later(a: QueueEntry | undefined, b: QueueEntry | undefined): QueueEntry | undefined {
   return a === undefined || (b !== undefined && b.number > a.number) ? b : a;
 }
 

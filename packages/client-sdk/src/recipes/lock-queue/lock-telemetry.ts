@@ -1,5 +1,5 @@
 import type { Session } from '../../client/api/session.js';
-import { RELEASED, type SessionHolding } from '../internal/ownership/holding.js';
+import { RELEASED_REASON, type SessionHolding } from '../internal/ownership/holding.js';
 import { internalsOf } from '../internal/internals-of.js';
 
 /** Reports the wait for a lock to the client's telemetry, if it has any. */
@@ -16,7 +16,7 @@ export function observedHolding(session: Session, path: string, holding: Session
   const onEnd = observer?.onLockHeld(path, holding.token);
   if (onEnd === undefined && !diagnostics.hasLogger) return holding;
   holding.onEnd((err) => {
-    const isLost = err !== RELEASED && session.state !== 'closed';
+    const isLost = err !== RELEASED_REASON && session.state !== 'closed';
     onEnd?.(isLost);
     if (isLost) diagnostics.log({ event: 'lock_lost', path, err }, `The lock ${path} was lost`);
   });

@@ -4,11 +4,11 @@ import type { ChildrenOptions } from '../../base/api/call-options.js';
 import type { Child, Stat } from '../../base/api/results.js';
 import { isZklError } from '../../base/api/zkl-error.js';
 import type { Session } from '../../client/api/session.js';
-import { PATIENTLY } from '../internal/ownership/own-znode.js';
-import { AFTER_DIGITS, canSkip, contenderOf, LOOK, type Place } from './entries-ahead.js';
+import { RECIPE_CALL_OPTIONS } from '../internal/ownership/own-znode.js';
+import { AFTER_DIGITS, canSkip, contenderOf, QUEUE_PAGE_SIZE, type QueueEntry } from './entries-ahead.js';
 
 /** The queue entry of a contender. */
-export interface Entry extends Place, Child {
+export interface Entry extends QueueEntry, Child {
   readonly stat: Stat;
 }
 
@@ -28,27 +28,27 @@ export interface Front {
  */
 export async function readFront(
   session: Pick<Session, 'listChildren'>,
-  folder: string,
+  parentPath: string,
   options: ChildrenOptions,
   counts: (prefix: string) => boolean = () => true,
 ): Promise<Front> {
   let first: Entry | undefined;
   let parent: Stat | undefined;
   try {
-    for (let next: ChildrenOptions = { pageSize: options.pageSize ?? LOOK }; ;) {
-      const { children, more, stat } = await session.listChildren(folder, { ...options, ...next, withStat: true });
+    for (let next: ChildrenOptions = { pageSize: options.pageSize ?? QUEUE_PAGE_SIZE }; ;) {
+      const { children, more, stat } = await session.listChildren(parentPath, { ...options, ...next, withStat: true });
       parent ??= stat;
       const issued = nextEntryNumber(stat);
-      let place: Place | undefined;
+      let entry: QueueEntry | undefined;
       for (const child of children) {
-        place = contenderOf(child);
-        if (place !== undefined && place.number < (first?.number ?? issued) && counts(place.prefix))
-          first = { ...child, ...place, stat: child.stat! };
+        entry = contenderOf(child);
+        if (entry !== undefined && entry.number < (first?.number ?? issued) && counts(entry.prefix))
+          first = { ...child, ...entry, stat: child.stat! };
       }
       if (!more) return { first, parent, isOnePage: next.startAfter === undefined };
       next =
-        place !== undefined && canSkip(place)
-          ? { startAfter: place.prefix + AFTER_DIGITS, pageSize: LOOK }
+        entry !== undefined && canSkip(entry)
+          ? { startAfter: entry.prefix + AFTER_DIGITS, pageSize: QUEUE_PAGE_SIZE }
           : { startAfter: children.at(-1)?.name };
     }
   } catch (error) {
@@ -58,10 +58,10 @@ export async function readFront(
 }
 
 /** The number of contenders among the children of a znode, which need not exist. */
-export async function countContenders(session: Session, folder: string): Promise<number> {
+export async function countContenders(session: Session, parentPath: string): Promise<number> {
   let count = 0;
   try {
-    for await (const child of session.children(folder, { ...PATIENTLY, withStat: true }))
+    for await (const child of session.children(parentPath, { ...RECIPE_CALL_OPTIONS, withStat: true }))
       if (contenderOf(child) !== undefined) count += 1;
   } catch (error) {
     if (!isZklError(error, 'NO_NODE')) throw error;

@@ -2,17 +2,17 @@
 import { makeError, type ZklError } from '../../base/api/zkl-error.js';
 import { checkArguments, checkCallOptions, checkClient } from '../../base/options/call-arguments.js';
 import { requirePath } from '../../base/options/path.js';
-import { badArguments, flag, show } from '../../base/options/validate.js';
+import { badArguments, flag, describeValue } from '../../base/options/validate.js';
 import type { Client } from '../../client/api/client.js';
 import type { Session } from '../../client/api/session.js';
 import { enclosingTasks } from '../../engine/work/tasks.js';
 import { Work, type Outcome } from '../../engine/work/work.js';
 import { lostError } from './contender.js';
-import { deferred } from '../internal/defer-cleanup.js';
+import { deferCleanup } from '../internal/defer-cleanup.js';
 import type { AcquireOptions, Holding, SessionHolding } from '../internal/ownership/holding.js';
 import { diagnosticsOf, drainOf } from '../internal/internals-of.js';
-import { refreshFor, SessionUse, type SessionTerms } from '../internal/sessions/shared-session.js';
-import { limitOf } from '../internal/until-aborted.js';
+import { refreshFor, SessionUse, type SharedSessionOptions } from '../internal/sessions/shared-session.js';
+import { waitLimitOf } from '../internal/until-aborted.js';
 
 /** What one call asks for. */
 interface Request {
@@ -40,20 +40,21 @@ export async function withHolding<T>(
   client: Pick<Client, 'session'>,
   path: string,
   fn: (held: Pick<Holding, 'signal' | 'token'>) => T | Promise<T>,
-  options: AcquireOptions & SessionTerms & Partial<Omit<Request, 'path'>>,
+  options: AcquireOptions & SharedSessionOptions & Partial<Omit<Request, 'path'>>,
   surplus: unknown,
 ): Promise<T | undefined> {
   checkClient(kind.call, client, 'session');
   checkArguments(kind.signature, options, surplus);
   requirePath(path);
   checkCallOptions(kind.call, options, ['endsWithConnection', 'ifAvailable', 'sessionTimeoutMs', 'data']);
-  if (typeof fn !== 'function') throw badArguments(`Invalid callback: ${show(fn)}`, `Call ${kind.signature}`, path);
+  if (typeof fn !== 'function')
+    throw badArguments(`Invalid callback: ${describeValue(fn)}`, `Call ${kind.signature}`, path);
   const ifAvailable = flag('ifAvailable', options.ifAvailable, false);
   const { data } = options;
   if (data !== undefined && typeof data !== 'string')
-    throw badArguments(`Invalid data: ${show(data)}`, 'Pass a string', path);
-  const folder = path + kind.suffix;
-  if (enclosingTasks().filter((task) => task.blocks?.(client, folder)).length >= kind.permits) {
+    throw badArguments(`Invalid data: ${describeValue(data)}`, 'Pass a string', path);
+  const parentPath = path + kind.suffix;
+  if (enclosingTasks().filter((task) => task.blocks?.(client, parentPath)).length >= kind.permits) {
     // A read of the queue would race with the release.
     if (ifAvailable) return undefined;
     if (options.timeoutMs === undefined) throw nestedError(kind, path);
@@ -64,9 +65,10 @@ export async function withHolding<T>(
   try {
     const held = await acquire(kind, use, { path, data, ifAvailable }, { signal, timeoutMs });
     if (held === undefined) return undefined;
-    const blocks = (via: object, at: string): boolean => via === client && at === folder && held.ended === undefined;
+    const blocks = (via: object, at: string): boolean =>
+      via === client && at === parentPath && held.ended === undefined;
     const name = `The function of ${kind.call} for ${path}`;
-    const work = new Work(drainOf(use.session!), { name, path: folder, blocks }, held);
+    const work = new Work(drainOf(use.session!), { name, path: parentPath, blocks }, held);
     let value: T;
     try {
       value = await work.run(async () => {
@@ -91,7 +93,7 @@ async function acquire(
   request: Request,
   options: AcquireOptions,
 ): Promise<SessionHolding | undefined> {
-  using limit = limitOf(kind.call, request.path, options, use);
+  using limit = waitLimitOf(kind.call, request.path, options, use);
   const { signal } = limit;
   return await use.retry(signal, async (session) => {
     const held = await kind.take(session, request, signal);
@@ -106,7 +108,7 @@ async function acquire(
  * because its compiled form would add hundreds of bytes to every held lock.
  */
 async function releaseAndThrow(held: SessionHolding, work: Work, error: unknown): Promise<never> {
-  await using _ = deferred(() => held.releaseAfter(work));
+  await using _ = deferCleanup(() => held.releaseAfter(work));
   throw error;
 }
 

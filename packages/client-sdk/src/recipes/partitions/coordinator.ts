@@ -2,13 +2,13 @@ import type { Mirror } from '../../base/api/mirror.js';
 import type { Session } from '../../client/api/session.js';
 import { isZklError } from '../../base/api/zkl-error.js';
 import { withResolvers } from '../../base/promises/with-resolvers.js';
-import { deferred } from '../internal/defer-cleanup.js';
+import { deferCleanup } from '../internal/defer-cleanup.js';
 import { pause } from '../internal/retry.js';
-import { PATIENTLY } from '../internal/ownership/own-znode.js';
+import { RECIPE_CALL_OPTIONS } from '../internal/ownership/own-znode.js';
 import { assignPartitions, candidatesOf, type Assignment, type WorkerRecord } from './assignor.js';
 import { formatAssignment, parseAssignment, parseWorker, WORKER_PREFIX } from './records.js';
 import { untilAborted } from '../internal/until-aborted.js';
-import { INTERNAL_CALL } from '../../base/call-markers/internal-call.js';
+import { IGNORED_BY_HANDOVERS } from '../../base/call-markers/internal-call.js';
 
 /**
  * Keeps the assignment in the znode `path` up to date with the workers, which are its children.
@@ -18,8 +18,8 @@ import { INTERNAL_CALL } from '../../base/call-markers/internal-call.js';
  * @throws when the signal is aborted, or a call fails. It never resolves.
  */
 export async function coordinate(session: Session, path: string, delayMs: number, signal: AbortSignal): Promise<never> {
-  const mirror = await session.mirror(path, { ...INTERNAL_CALL, signal });
-  await using _ = deferred(() => mirror.close());
+  const mirror = await session.mirror(path, { ...IGNORED_BY_HANDOVERS, signal });
+  await using _ = deferCleanup(() => mirror.close());
   let changed = withResolvers<void>();
   // Workers ignore data that is not an assignment, so the last valid one stays in effect.
   const read = (): Assignment | undefined => parseAssignment(mirror.get(mirror.path)?.text() ?? '');
@@ -43,7 +43,7 @@ async function rebalance(session: Session, mirror: Mirror, current: Assignment):
   const next = formatAssignment(assignPartitions(candidatesOf(mirror.path, workersIn(mirror), current), current));
   if (next === stored.text()) return;
   try {
-    await session.set(mirror.path, next, { ...PATIENTLY, mzxid: stored.stat.mzxid });
+    await session.set(mirror.path, next, { ...RECIPE_CALL_OPTIONS, mzxid: stored.stat.mzxid });
   } catch (error) {
     // The mirror is behind, and its next change causes another attempt.
     if (!isZklError(error, 'BAD_VERSION') && !isZklError(error, 'NO_NODE')) throw error;

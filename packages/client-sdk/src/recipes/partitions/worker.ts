@@ -6,14 +6,14 @@ import { onAbort } from '../../base/signals/on-abort.js';
 import { Contender } from '../lock-queue/contender.js';
 import type { SessionHolding } from '../internal/ownership/holding.js';
 import { diagnosticsOf, drainOf } from '../internal/internals-of.js';
-import { isPassing, pause } from '../internal/retry.js';
-import { PATIENTLY } from '../internal/ownership/own-znode.js';
-import { Removal } from '../internal/ownership/deletion-watch.js';
+import { isTransient, pause } from '../internal/retry.js';
+import { RECIPE_CALL_OPTIONS } from '../internal/ownership/own-znode.js';
+import { DeletionWatch } from '../internal/ownership/deletion-watch.js';
 import { coordinate } from './coordinator.js';
 import { formatWorker, parseAssignment, WORKER_PREFIX, WORKERS } from './records.js';
 import { Work, type Ownership } from '../../engine/work/work.js';
-import { INTERNAL_CALL } from '../../base/call-markers/internal-call.js';
-import { errorOfCall } from '../internal/reword-error.js';
+import { IGNORED_BY_HANDOVERS } from '../../base/call-markers/internal-call.js';
+import { rewordError } from '../internal/reword-error.js';
 
 /**
  * How many locks a worker requests at a time. Thousands of requests at once would delay the
@@ -86,30 +86,30 @@ export class PartitionWorker<P> {
   async #participate(): Promise<void> {
     const [session, { signal }] = [this.#session, this.#ended];
     const { path, rebalanceDelayMs } = this.#settings;
-    const folder = path + WORKERS;
+    const parentPath = path + WORKERS;
     const waitsFor = (prefix: string): boolean => prefix === WORKER_PREFIX;
-    const terms = {
-      folder,
-      setsFolderData: true,
+    const queueOptions = {
+      parentPath,
+      setsParentData: true,
       prefix: WORKER_PREFIX,
       call: 'withPartitions',
       data: this.#record(),
       waitsFor,
       isInternal: true,
     };
-    const entry = await Contender.join(session, terms, signal);
+    const entry = await Contender.join(session, queueOptions, signal);
     this.#znode.path = entry.path;
     this.#znode.czxid = entry.czxid;
     const onRemoved = (failure?: Error): void => {
       if (failure !== undefined && !this.#isTransient(failure)) this.#fail(failure);
       else this.#end(failure ?? new Error(`The worker's znode ${entry.path} was deleted`));
     };
-    const stopWatching = new Removal(session, entry, entry.czxid).tell(onRemoved);
+    const stopWatching = new DeletionWatch(session, entry, entry.czxid).subscribe(onRemoved);
     await Promise.all([
-      this.#retry(signal, () => this.#follow(folder, entry.path.slice(folder.length + 1))),
+      this.#retry(signal, () => this.#follow(parentPath, entry.path.slice(parentPath.length + 1))),
       this.#retry(signal, () => this.#endIfOverwritten(entry)),
       this.#retry(signal, async () => {
-        if (await entry.untilFree(signal)) await coordinate(session, folder, rebalanceDelayMs, signal);
+        if (await entry.untilFree(signal)) await coordinate(session, parentPath, rebalanceDelayMs, signal);
         else onRemoved();
       }),
     ]);
@@ -120,7 +120,13 @@ export class PartitionWorker<P> {
 
   /** With other data in its znode, the worker would never receive the partitions that it lists. */
   #endIfOverwritten({ path, czxid }: Contender): Promise<void> {
-    const options = { ...INTERNAL_CALL, types: ['set'], stat: true, from: czxid, signal: this.#ended.signal } as const;
+    const options = {
+      ...IGNORED_BY_HANDOVERS,
+      types: ['set'],
+      stat: true,
+      from: czxid,
+      signal: this.#ended.signal,
+    } as const;
     return this.#session.watch(path, options).forEach((event) => {
       if ((event.type === 'reset' ? event.nodes : [event]).some(({ stat }) => stat!.version > this.#znode.version))
         this.#end(new Error(`The worker's znode ${path} was overwritten`));
@@ -129,17 +135,19 @@ export class PartitionWorker<P> {
 
   #follow(path: string, worker: string): Promise<void> {
     const { signal } = this.#ended;
-    return this.#session.watch(path, { ...INTERNAL_CALL, snapshot: true, data: true, signal }).forEach((event) => {
-      const data = event.type === 'reset' ? event.nodes[0]?.data : event.data;
-      const text = decodeText(data ?? null);
-      const assignment = parseAssignment(text);
-      if (assignment === undefined && text !== '')
-        diagnosticsOf(this.#session).report(
-          { event: 'invalid_data', path },
-          `The data of ${path} are not an assignment, so the previous one stays in effect`,
-        );
-      if (assignment !== undefined && !signal.aborted) this.#apply(new Set(assignment.get(worker)));
-    });
+    return this.#session
+      .watch(path, { ...IGNORED_BY_HANDOVERS, snapshot: true, data: true, signal })
+      .forEach((event) => {
+        const data = event.type === 'reset' ? event.nodes[0]?.data : event.data;
+        const text = decodeText(data ?? null);
+        const assignment = parseAssignment(text);
+        if (assignment === undefined && text !== '')
+          diagnosticsOf(this.#session).report(
+            { event: 'invalid_data', path },
+            `The data of ${path} are not an assignment, so the previous one stays in effect`,
+          );
+        if (assignment !== undefined && !signal.aborted) this.#apply(new Set(assignment.get(worker)));
+      });
   }
 
   #apply(names: ReadonlySet<string>): void {
@@ -181,9 +189,9 @@ export class PartitionWorker<P> {
   /** Resolves with undefined if another client deletes the queue entry during the wait. */
   async #acquire(name: string, revoked: AbortSignal): Promise<SessionHolding | undefined> {
     const { path, data } = this.#settings;
-    const terms = { call: 'withPartitions', folder: `${path}/partitions/${name}`, prefix: 'lock-', data };
+    const queueOptions = { call: 'withPartitions', parentPath: `${path}/partitions/${name}`, prefix: 'lock-', data };
     const turn = this.#requests.length < REQUESTS_MAX ? undefined : this.#requests.shift();
-    const request = Promise.resolve(turn).then(() => Contender.join(this.#session, terms, revoked));
+    const request = Promise.resolve(turn).then(() => Contender.join(this.#session, queueOptions, revoked));
     this.#requests.push(request.catch(() => undefined));
     const contender = await request;
     try {
@@ -262,8 +270,8 @@ export class PartitionWorker<P> {
       .when(path, { czxid })
       .set(path, this.#record(), { version: this.#znode.version++ })
       .otherwise()
-      .commit(PATIENTLY)
-      .catch((error: unknown) => this.#end(errorOfCall('withPartitions', error)));
+      .commit(RECIPE_CALL_OPTIONS)
+      .catch((error: unknown) => this.#end(rewordError('withPartitions', error)));
   }
 
   /** Calls `onError` without waiting for it, so that a slow one does not delay a handover. */
@@ -300,7 +308,7 @@ export class PartitionWorker<P> {
     // A closed client fails its calls just before it closes its sessions.
     if (isZklError(error, 'CLIENT_CLOSED') || this.#session.signal.aborted) return true;
     // Retrying would silently keep partitions assigned to a worker that cannot run them.
-    return isPassing(error) && !isZklError(error, 'TOO_MANY_WATCHES');
+    return isTransient(error) && !isZklError(error, 'TOO_MANY_WATCHES');
   }
 
   #fail(error: unknown): void {

@@ -1,5 +1,5 @@
 import { SESSION_TIMEOUT_MS_MAX } from '@zkl/wire';
-import { badArguments, onlyKnown, show, wholeNumber } from '../../base/options/validate.js';
+import { badArguments, onlyKnown, describeValue, integerOption } from '../../base/options/validate.js';
 import { rejectAmbiguity, rejectShiftedFields } from './cron/ambiguity.js';
 import { withExplicitRanges } from './cron/cron-fields.js';
 import type { Expression } from './record/job-record.js';
@@ -97,34 +97,38 @@ export function requireExpression({ cron, timeZone }: Expression): Expression {
 }
 
 /** @throws {@link BadArgumentsError} */
-export function settingsOf(
+export function jobSettingsOf(
   name: string,
   options: ScheduleOptions,
   fn: JobSettings['fn'],
   instance: string,
 ): JobSettings {
   if (typeof options !== 'object' || options === null)
-    throw badArguments(`Invalid options for schedule: ${show(options)}`, "Pass { cron: '0 3 * * *' }, for example");
+    throw badArguments(
+      `Invalid options for schedule: ${describeValue(options)}`,
+      "Pass { cron: '0 3 * * *' }, for example",
+    );
   onlyKnown('schedule', options, OPTIONS);
   const { cron, timeZone = 'UTC', path = SCHEDULES_PATH, sessionTimeoutMs } = options;
   if (typeof name === 'string' && name.includes('/'))
     throw badArguments(
-      `The job name ${show(name)} has a slash`,
+      `The job name ${describeValue(name)} has a slash`,
       "Pass its folder as path, such as '/schedules/billing'",
     );
-  if (typeof fn !== 'function') throw badArguments(`Invalid job: ${show(fn)}`, 'Pass a function after the options');
+  if (typeof fn !== 'function')
+    throw badArguments(`Invalid job: ${describeValue(fn)}`, 'Pass a function after the options');
   const expression = requireExpression({ cron, timeZone });
-  wholeNumber('sessionTimeoutMs', sessionTimeoutMs, 1, SESSION_TIMEOUT_MS_MAX, 0);
+  integerOption('sessionTimeoutMs', sessionTimeoutMs, 1, SESSION_TIMEOUT_MS_MAX, 0);
   const limit = (option: 'catchUpMs' | 'timeoutMs', least: number, most: number): number =>
-    options[option] === Infinity ? Infinity : wholeNumber(option, options[option], least, most, Infinity);
+    options[option] === Infinity ? Infinity : integerOption(option, options[option], least, most, Infinity);
   return {
     name,
     path: jobPath(path, name),
     instance,
     ...expression,
     catchUpMs: limit('catchUpMs', 1_000, Number.MAX_SAFE_INTEGER),
-    attempts: wholeNumber('attempts', options.attempts, 1, ATTEMPTS_MAX, 3),
-    retryDelayMs: wholeNumber('retryDelayMs', options.retryDelayMs, 0, RETRY_DELAY_MS_MAX, 5_000),
+    attempts: integerOption('attempts', options.attempts, 1, ATTEMPTS_MAX, 3),
+    retryDelayMs: integerOption('retryDelayMs', options.retryDelayMs, 0, RETRY_DELAY_MS_MAX, 5_000),
     timeoutMs: limit('timeoutMs', 1, TIMEOUT_MS_MAX),
     sessionTimeoutMs,
     fn,

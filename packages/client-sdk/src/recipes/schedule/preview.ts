@@ -1,5 +1,5 @@
 import { checkSetupArguments } from '../../base/options/call-arguments.js';
-import { badArguments, onlyKnown, show, wholeNumber } from '../../base/options/validate.js';
+import { badArguments, onlyKnown, describeValue, integerOption } from '../../base/options/validate.js';
 import { requireExpression, type ScheduleOptions } from './job-settings.js';
 import { timetableOf } from './cron/timetable.js';
 
@@ -43,15 +43,18 @@ export function previewSchedule(options: PreviewOptions): SchedulePreview {
   // An expression in place of the options gets the more helpful error below.
   checkSetupArguments('previewSchedule(options)', typeof options === 'string' ? {} : options, arguments[1]);
   if (typeof options !== 'object' || options === null)
-    throw badArguments(`Invalid options for a preview: ${show(options)}`, "Pass { cron: '0 3 * * *' }, for example");
+    throw badArguments(
+      `Invalid options for a preview: ${describeValue(options)}`,
+      "Pass { cron: '0 3 * * *' }, for example",
+    );
   onlyKnown('previewSchedule', options, ['cron', 'timeZone', 'count', 'after']);
   const { cron, after = new Date() } = options;
   // As in a job's definition, null is what a database has for a zone that was left out.
   const timeZone = options.timeZone ?? 'UTC';
   const timetable = timetableOf(requireExpression({ cron, timeZone }));
-  const count = wholeNumber('count', options.count, 1, PREVIEW_COUNT_MAX, 5);
+  const count = integerOption('count', options.count, 1, PREVIEW_COUNT_MAX, 5);
   const afterMs = Number(typeof after?.getTime === 'function' ? after.getTime() : NaN);
   if (!(afterMs >= 0 && afterMs < AFTER_MS_MAX))
-    throw badArguments(`Invalid after: ${show(after)}`, 'Pass a Date in the years 1970 to 2999');
+    throw badArguments(`Invalid after: ${describeValue(after)}`, 'Pass a Date in the years 1970 to 2999');
   return { times: timetable.next(afterMs, count).map((ms) => new Date(ms)) };
 }

@@ -1,7 +1,7 @@
 import type { ZklError } from '../../base/api/zkl-error.js';
 import { bindContext } from '../../base/runtime/async-context.js';
 import { checkClient, checkSetupArguments } from '../../base/options/call-arguments.js';
-import { badArguments, onlyKnown, show } from '../../base/options/validate.js';
+import { badArguments, onlyKnown, describeValue } from '../../base/options/validate.js';
 import type { Client } from '../../client/api/client.js';
 import { outsideTasks } from '../../engine/work/tasks.js';
 import {
@@ -11,7 +11,7 @@ import {
   type NamedRun,
   type ScheduleEachOptions,
 } from './runner/job-list.js';
-import { OPTIONS, settingsOf } from './job-settings.js';
+import { OPTIONS, jobSettingsOf } from './job-settings.js';
 
 /** This process's instance of a list of jobs. Closing the client closes it too. */
 export interface ScheduledJobs extends AsyncDisposable {
@@ -60,7 +60,7 @@ export function scheduleEach(
   checkClient('scheduleEach', client, 'session');
   checkSetupArguments('scheduleEach(client, folder, options, fn)', options, arguments[4]);
   if (typeof options !== 'object' || options === null)
-    throw badArguments(`Invalid options for scheduleEach: ${show(options)}`, 'Pass {} for the defaults');
+    throw badArguments(`Invalid options for scheduleEach: ${describeValue(options)}`, 'Pass {} for the defaults');
   onlyKnown(
     'scheduleEach',
     options,
@@ -82,10 +82,10 @@ export function scheduleEach(
 export function checkJobDefinition(definition: JobDefinition): void {
   if (typeof definition !== 'object' || definition === null)
     throw badArguments(
-      `Invalid job definition: ${show(definition)}`,
+      `Invalid job definition: ${describeValue(definition)}`,
       "Pass { name: 'acme', cron: '0 3 * * *' }, for example",
     );
   onlyKnown('A job definition', definition, DEFINITION_FIELDS);
   const { name, cron, timeZone } = definition;
-  settingsOf(name, { cron, timeZone: timeZone ?? undefined }, () => undefined, '');
+  jobSettingsOf(name, { cron, timeZone: timeZone ?? undefined }, () => undefined, '');
 }

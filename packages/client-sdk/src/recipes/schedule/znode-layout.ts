@@ -1,13 +1,13 @@
 import { decodeText } from '../../engine/codec/data.js';
-import { type KeepLatest, type Layout, NEVER, parentOf, type Value } from '../internal/znode-layout.js';
+import { type KeepLatest, type Layout, NEVER, parentOf, type ZnodeValue } from '../internal/znode-layout.js';
 import { type JobRecord, parseObject } from './record/job-record.js';
-import { INSTANCES, LISTED_DATA, PAUSED, RESUMED, RUN_NOW, RUNNERS, RUNNERS_DATA } from './record/job-znodes.js';
+import { INSTANCES, LISTED_DATA, PAUSED, RESUMED, RUN_NOW, RUNNERS_ZNODE, RUNNERS_DATA } from './record/job-znodes.js';
 
 const OPENING_BRACE = 0x7b;
 const PAST_PAUSE_PATH = /\/resumed-\d{10}$/;
 
 /** Unlike `parseRecord`, it also accepts the formats of later releases. */
-function recordOf(value: Value): JobRecord | undefined {
+function recordOf(value: ZnodeValue): JobRecord | undefined {
   const text = value?.[0] === OPENING_BRACE ? decodeText(value) : '';
   if (!text.includes('"cron"')) return undefined;
   const fields = parseObject(text);
@@ -24,7 +24,7 @@ function progressOf({ plannedAt = 0, current, runs }: JobRecord): number[] {
   return [plannedAt, startedAt, hasOutcome ? 2 : current.token === undefined ? 1 : 0];
 }
 
-function isEarlierRecord(nowValue: Value, nextValue: Value): boolean {
+function isEarlierRecord(nowValue: ZnodeValue, nextValue: ZnodeValue): boolean {
   const [now, next] = [recordOf(nowValue), recordOf(nextValue)];
   if (now === undefined || next === undefined) return now !== undefined;
   // After a step of the clock, the later record has the earlier times.
@@ -89,12 +89,12 @@ const PARENT: KeepLatest = {
 
 export const scheduleLayout: Layout = (path, { data = null }, mark) => {
   if (PAST_PAUSE_PATH.test(path) && 'until' in parseObject(decodeText(data))) return mark(path, PAST_PAUSE);
-  const isQueue = path.endsWith(`/${RUNNERS}`) && decodeText(data) === RUNNERS_DATA;
+  const isQueue = path.endsWith(`/${RUNNERS_ZNODE}`) && decodeText(data) === RUNNERS_DATA;
   if (!isQueue && recordOf(data) === undefined) return;
   const job = isQueue ? parentOf(path) : path;
   mark(job, RECORD);
   mark(`${job}/${INSTANCES}`, PARENT);
-  mark(`${job}/${RUNNERS}`, PARENT);
+  mark(`${job}/${RUNNERS_ZNODE}`, PARENT);
   mark(`${job}/${PAUSED}`, PAUSE);
   mark(`${job}/${RUN_NOW}`, NEVER);
 };

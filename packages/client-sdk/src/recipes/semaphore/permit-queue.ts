@@ -28,15 +28,15 @@ import { formatEntryName, SEMAPHORE_ENTRY_DATA } from '@zkl/wire/internal';
 import type { Child, ChildrenPage } from '../../base/api/results.js';
 import { isZklError, type ZklError } from '../../base/api/zkl-error.js';
 import { IMPLICIT_CONTAINER } from '../../base/call-markers/implicit-container.js';
-import { INTERNAL_CALL } from '../../base/call-markers/internal-call.js';
+import { IGNORED_BY_HANDOVERS } from '../../base/call-markers/internal-call.js';
 import type { Session } from '../../client/api/session.js';
 import { closedError } from '../../engine/work/drain.js';
-import { errorOfCall } from '../internal/reword-error.js';
-import { PATIENTLY } from '../internal/ownership/own-znode.js';
+import { rewordError } from '../internal/reword-error.js';
+import { RECIPE_CALL_OPTIONS } from '../internal/ownership/own-znode.js';
 import { untilAborted } from '../internal/until-aborted.js';
 import { AFTER_DIGITS, contenderOf } from '../lock-queue/entries-ahead.js';
 import { countContenders } from '../lock-queue/queue-front.js';
-import { addEntry, placeIn, takePlace, type OwnPlace, type PlaceTerms } from '../lock-queue/create-entry.js';
+import { addEntry, createdEntryOf, createEntry, type OwnEntry, type EntryOptions } from '../lock-queue/create-entry.js';
 
 /** Leads from the path of a semaphore to the parent znode of its permits. */
 export const PERMITS_SUFFIX = '/permits';
@@ -46,14 +46,14 @@ const WATCHED_MAX = 16;
 const PAGE_SIZE_MAX = 1_000;
 
 /** Identifies a semaphore. */
-export interface SemaphoreTerms {
+export interface PermitQueueOptions {
   /** The application's call, for errors. */
   readonly call: string;
   readonly path: string;
   readonly permits: number;
 }
 
-/** What is in the way of an entry. */
+/** What blocks an entry. */
 export interface Count {
   readonly isDue: boolean;
   /** The entries ahead, oldest first. The list is complete if it is shorter than the limit. */
@@ -70,32 +70,32 @@ interface Listing extends Omit<Count, 'isDue'> {
 type Taking = 'extra' | 'exchange' | 'exchangeAndJoin';
 
 interface Taken {
-  readonly permit: OwnPlace;
+  readonly permit: OwnEntry;
   /** The session's new entry, at the end of the queue. */
-  readonly next?: OwnPlace;
+  readonly next?: OwnEntry;
 }
 
 /** The reads, watches and writes of one session on one semaphore. */
 export class PermitQueue {
-  readonly permitTerms: PlaceTerms;
-  readonly #entryTerms: PlaceTerms;
+  readonly permitOptions: EntryOptions;
+  readonly #entryOptions: EntryOptions;
   readonly #session: Session;
   readonly #permits: number;
 
-  constructor(session: Session, { call, path, permits }: SemaphoreTerms) {
+  constructor(session: Session, { call, path, permits }: PermitQueueOptions) {
     const reads = [`${path}/queue`, path + PERMITS_SUFFIX] as const;
-    this.permitTerms = { call, folder: reads[1], prefix: PERMIT_PREFIX };
-    this.#entryTerms = { call, folder: reads[0], prefix: LOCK_ENTRY_PREFIX, data: SEMAPHORE_ENTRY_DATA, reads };
+    this.permitOptions = { call, parentPath: reads[1], prefix: PERMIT_PREFIX };
+    this.#entryOptions = { call, parentPath: reads[0], prefix: LOCK_ENTRY_PREFIX, data: SEMAPHORE_ENTRY_DATA, reads };
     this.#session = session;
     this.#permits = permits;
   }
 
-  join(): Promise<OwnPlace | undefined> {
-    return takePlace(this.#session, this.#entryTerms, false);
+  join(): Promise<OwnEntry | undefined> {
+    return createEntry(this.#session, this.#entryOptions, false);
   }
 
   /** How many permits an entry may take by its first count, extras included. */
-  allowance({ stats = [] }: OwnPlace): number {
+  allowance({ stats = [] }: OwnEntry): number {
     const [entries = Infinity, held = 0] = stats.map((stat) => stat?.numChildren);
     if (entries + held > this.#permits) return 0;
     return entries === 1 ? this.#permits - held : 1;
@@ -106,10 +106,10 @@ export class PermitQueue {
    *
    * @param atLeast - Allows a local read of a state from this zxid on.
    */
-  async count(own: OwnPlace | undefined, atLeast?: bigint): Promise<Count | undefined> {
+  async count(own: OwnEntry | undefined, atLeast?: bigint): Promise<Count | undefined> {
     const listing = await this.#list(own, 0, this.#permits, atLeast);
     if (listing === undefined) return undefined;
-    const held = listing.held ?? (await countContenders(this.#session, this.permitTerms.folder));
+    const held = listing.held ?? (await countContenders(this.#session, this.permitOptions.parentPath));
     return { ...listing, isDue: listing.ahead.length + held < this.#permits };
   }
 
@@ -121,14 +121,16 @@ export class PermitQueue {
    * permits, one of them must go before it is due. If they are fewer, they are due no later than
    * it, and any live one then takes its permit.
    */
-  async untilChanged(own: OwnPlace, count: Count, woken: Promise<void>): Promise<void> {
+  async untilChanged(own: OwnEntry, count: Count, woken: Promise<void>): Promise<void> {
     const wanted = Math.min(this.#permits, WATCHED_MAX);
     const nearest = count.ahead.length < this.#permits ? count.ahead : await this.#nearest(own, wanted, count.zxid);
-    const queue = this.#entryTerms.folder;
-    const options = { ...INTERNAL_CALL, types: ['deleted'], from: count.zxid } as const;
+    const queue = this.#entryOptions.parentPath;
+    const options = { ...IGNORED_BY_HANDOVERS, types: ['deleted'], from: count.zxid } as const;
     const watches =
       nearest.length < wanted
-        ? [queue, this.permitTerms.folder].map((path) => this.#session.watch(path, { ...options, scope: 'children' }))
+        ? [queue, this.permitOptions.parentPath].map((path) =>
+            this.#session.watch(path, { ...options, scope: 'children' }),
+          )
         : nearest.slice(-wanted).map((name) => this.#session.watch(`${queue}/${name}`, options));
     try {
       const events = watches.map((watch) => watch[Symbol.asyncIterator]().next());
@@ -143,28 +145,31 @@ export class PermitQueue {
    * Takes a permit for an entry that is due. Undefined if the entry is gone, or if the queue has
    * changed before an extra. A quota that has no space for the next entry does not make it fail.
    */
-  async take(own: OwnPlace, data: string | undefined, kind: Taking): Promise<Taken | undefined> {
-    const [permit, entry] = [{ ...this.permitTerms, data }, this.#entryTerms];
+  async take(own: OwnEntry, data: string | undefined, kind: Taking): Promise<Taken | undefined> {
+    const [permit, entry] = [{ ...this.permitOptions, data }, this.#entryOptions];
     try {
       const steps = this.#session.transaction().when(own.path, { czxid: own.czxid });
-      if (kind === 'extra') steps.when(entry.folder, { cversion: own.stats![0]!.cversion });
+      if (kind === 'extra') steps.when(entry.parentPath, { cversion: own.stats![0]!.cversion });
       else steps.delete(own.path);
-      addEntry(steps.create(permit.folder, null, { ...IMPLICIT_CONTAINER, ifAbsent: true }), permit);
+      addEntry(steps.create(permit.parentPath, null, { ...IMPLICIT_CONTAINER, ifAbsent: true }), permit);
       if (kind === 'exchangeAndJoin') addEntry(steps, entry);
-      const result = await steps.otherwise().commit(PATIENTLY);
+      const result = await steps.otherwise().commit(RECIPE_CALL_OPTIONS);
       if (result.branch === 'else') return undefined;
-      if (kind !== 'exchangeAndJoin') return { permit: placeIn(result, permit) };
-      return { permit: placeIn(result, permit, undefined, -2 - entry.reads!.length), next: placeIn(result, entry) };
+      if (kind !== 'exchangeAndJoin') return { permit: createdEntryOf(result, permit) };
+      return {
+        permit: createdEntryOf(result, permit, undefined, -2 - entry.reads!.length),
+        next: createdEntryOf(result, entry),
+      };
     } catch (error) {
       if (kind === 'exchangeAndJoin' && isZklError(error, 'QUOTA_EXCEEDED')) return this.take(own, data, 'exchange');
       // The permit may exist although we never learned its name. Only a close can delete it.
       if (isZklError(error) && error.outcome === 'unknown') await this.#session.close();
-      throw errorOfCall(permit.call!, error);
+      throw rewordError(permit.call!, error);
     }
   }
 
   /** Lists at least `wanted` entries just ahead of our own, if there are that many. */
-  async #nearest(own: OwnPlace, wanted: number, atLeast: bigint): Promise<readonly string[]> {
+  async #nearest(own: OwnEntry, wanted: number, atLeast: bigint): Promise<readonly string[]> {
     // Waiters that have given up leave gaps in the numbers.
     for (let span = 2 * wanted; ; span *= 4) {
       const listing = await this.#list(own, own.number - span, span, atLeast);
@@ -178,12 +183,12 @@ export class PermitQueue {
    * the permits with the last page. Undefined if our entry was deleted.
    */
   async #list(
-    own: OwnPlace | undefined,
+    own: OwnEntry | undefined,
     first: number,
     enough: number,
     atLeast: bigint | undefined,
   ): Promise<Listing | undefined> {
-    const [queue, permits] = [this.#entryTerms.folder, this.permitTerms.folder];
+    const [queue, permits] = [this.#entryOptions.parentPath, this.permitOptions.parentPath];
     const pageSize = Math.min(enough + 1, PAGE_SIZE_MAX);
     const ahead: string[] = [];
     let startAfter = first > 0 ? formatEntryName(LOCK_ENTRY_PREFIX, first - 1) : LOCK_ENTRY_PREFIX;
@@ -196,7 +201,7 @@ export class PermitQueue {
           { children: permits, withStat: true, pageSize: 1 },
           { children: permits, pageSize: 1, startAfter: PERMIT_PREFIX + AFTER_DIGITS },
         ],
-        seenAt === undefined ? PATIENTLY : { ...PATIENTLY, consistency: 'local', atLeast: seenAt },
+        seenAt === undefined ? RECIPE_CALL_OPTIONS : { ...RECIPE_CALL_OPTIONS, consistency: 'local', atLeast: seenAt },
       );
       startZxid ??= zxid;
       seenAt = zxid;

@@ -6,15 +6,15 @@ import { outsideTasks } from '../../engine/work/tasks.js';
 import { afterHandovers } from '../internal/handover.js';
 import type { SessionHolding } from '../internal/ownership/holding.js';
 import { internalsOf } from '../internal/internals-of.js';
-import { giveBack, PATIENTLY, sendNow } from '../internal/ownership/own-znode.js';
+import { releaseZnode, RECIPE_CALL_OPTIONS, sendNow } from '../internal/ownership/own-znode.js';
 import { Contender } from '../lock-queue/contender.js';
 import { observedWait } from '../lock-queue/lock-telemetry.js';
 import { trackWait, type HolderKind } from '../lock-queue/self-deadlock.js';
-import type { OwnPlace } from '../lock-queue/create-entry.js';
-import { PermitQueue, type SemaphoreTerms } from './permit-queue.js';
+import type { OwnEntry } from '../lock-queue/create-entry.js';
+import { PermitQueue, type PermitQueueOptions } from './permit-queue.js';
 
 /** Describes one call's permit. */
-export interface PermitTerms extends SemaphoreTerms {
+export interface PermitRequest extends PermitQueueOptions {
   readonly holder: HolderKind;
   readonly data?: string | undefined;
   /** The call is a try: it gets no permit unless one is free. */
@@ -25,7 +25,7 @@ interface Call {
   readonly data: string | undefined;
   /** Makes the requests for this call a part of its trace. */
   readonly context: Context;
-  readonly resolve: (permit: OwnPlace | undefined) => void;
+  readonly resolve: (permit: OwnEntry | undefined) => void;
   readonly reject: (error: unknown) => void;
 }
 
@@ -37,23 +37,23 @@ const callsBySession = new WeakMap<object, Map<string, WaitingCalls>>();
 /** Takes a permit. Only a try can resolve with undefined. */
 export async function takePermit(
   session: Session,
-  terms: PermitTerms,
+  options: PermitRequest,
   signal: AbortSignal,
 ): Promise<SessionHolding | undefined> {
   signal.throwIfAborted();
   // The wrappers of a session share its calls.
   const owner = internalsOf(session).session ?? session;
   const known = callsBySession.get(owner) ?? new Map<string, WaitingCalls>();
-  const key = `${terms.permits}${terms.path}`;
-  const calls = known.get(key) ?? new WaitingCalls(session, terms, () => known.delete(key));
+  const key = `${options.permits}${options.path}`;
+  const calls = known.get(key) ?? new WaitingCalls(session, options, () => known.delete(key));
   callsBySession.set(owner, known.set(key, calls));
 
-  const permitTerms = { ...calls.queue.permitTerms, holder: terms.holder };
-  using _ = terms.ifAvailable ? undefined : trackWait(session, permitTerms.folder, terms.permits);
-  const granted = calls.add(terms, signal);
-  const permit = await (terms.ifAvailable ? granted : observedWait(session, permitTerms.folder, granted));
+  const permitOptions = { ...calls.queue.permitOptions, holder: options.holder };
+  using _ = options.ifAvailable ? undefined : trackWait(session, permitOptions.parentPath, options.permits);
+  const granted = calls.add(options, signal);
+  const permit = await (options.ifAvailable ? granted : observedWait(session, permitOptions.parentPath, granted));
   if (permit === undefined) return undefined;
-  const contender = new Contender(session, permitTerms, permit);
+  const contender = new Contender(session, permitOptions, permit);
   try {
     await contender.untilFree(signal);
     session.signal.throwIfAborted();
@@ -80,18 +80,18 @@ class WaitingCalls {
   /** Those of the calls that are tries. */
   readonly #tries = new Set<Call>();
   /** Undefined also while a join or an exchange is in flight. */
-  #entry: OwnPlace | undefined;
+  #entry: OwnEntry | undefined;
   /** Ends the wait of the current step. Undefined before the first step. */
   #wake: (() => void) | undefined;
 
-  constructor(session: Session, terms: SemaphoreTerms, onEnd: () => void) {
-    this.queue = new PermitQueue(session, terms);
+  constructor(session: Session, options: PermitQueueOptions, onEnd: () => void) {
+    this.queue = new PermitQueue(session, options);
     this.#session = session;
     this.#onEnd = onEnd;
   }
 
-  add({ data, ifAvailable }: PermitTerms, signal: AbortSignal): Promise<OwnPlace | undefined> {
-    const { promise, resolve, reject } = withResolvers<OwnPlace | undefined>();
+  add({ data, ifAvailable }: PermitRequest, signal: AbortSignal): Promise<OwnEntry | undefined> {
+    const { promise, resolve, reject } = withResolvers<OwnEntry | undefined>();
     const call = { data, context: captureContext(), resolve, reject };
     this.#calls.add(call);
     if (ifAvailable) this.#tries.add(call);
@@ -110,7 +110,7 @@ class WaitingCalls {
   }
 
   #leave(): void {
-    if (this.#entry !== undefined) sendNow(this.#session, giveBack(this.#session, this.#entry));
+    if (this.#entry !== undefined) sendNow(this.#session, releaseZnode(this.#session, this.#entry));
     this.#entry = undefined;
     this.#wake?.();
   }
@@ -143,7 +143,7 @@ class WaitingCalls {
     if (own === undefined && tries.length < this.#calls.size) return void (this.#entry = await queue.join());
     const count = await (tries.length === 0
       ? queue.count(own, own?.czxid)
-      : afterHandovers(this.#session, queue.permitTerms.folder, () => queue.count(own)));
+      : afterHandovers(this.#session, queue.permitOptions.parentPath, () => queue.count(own)));
     if (this.#entry !== own || this.#calls.size === 0) return;
     if (count === undefined) this.#entry = undefined;
     else if (!count.isDue) {
@@ -153,7 +153,7 @@ class WaitingCalls {
     else await this.#exchange(own);
   }
 
-  async #exchange(own: OwnPlace): Promise<void> {
+  async #exchange(own: OwnEntry): Promise<void> {
     const { queue } = this;
     const [first] = this.#calls;
     const { data } = first!;
@@ -180,13 +180,13 @@ class WaitingCalls {
     }
   }
 
-  #grant(permit: OwnPlace | undefined, data: string | undefined): void {
+  #grant(permit: OwnEntry | undefined, data: string | undefined): void {
     if (permit === undefined) return;
     const [oldest] = this.#calls;
-    if (oldest === undefined) return sendNow(this.#session, giveBack(this.#session, permit));
+    if (oldest === undefined) return sendNow(this.#session, releaseZnode(this.#session, permit));
     if (oldest.data !== data) {
       const relabel = this.#session.transaction().when(permit.path, { czxid: permit.czxid });
-      sendNow(this.#session, relabel.set(permit.path, oldest.data ?? null).commit(PATIENTLY));
+      sendNow(this.#session, relabel.set(permit.path, oldest.data ?? null).commit(RECIPE_CALL_OPTIONS));
     }
     this.#remove(oldest).resolve(permit);
   }

@@ -2,7 +2,7 @@ import { fromBinary, type DescMessage, type MessageShape } from '@bufbuild/proto
 import type { Failed, Garbled, StreamEnd, UnaryResult } from './channel.js';
 
 /** The codes that a proxy returns if the server behind it is down or overloaded. */
-const PASSING_CODES: ReadonlySet<string> = new Set([
+const TRANSIENT_CODES: ReadonlySet<string> = new Set([
   'unavailable',
   'deadline_exceeded',
   'canceled',
@@ -28,7 +28,7 @@ export function garbled(reason: string, cause?: unknown): Garbled {
 }
 
 /** Decodes one message from a server. */
-export function decodeAnswer<O extends DescMessage>(schema: O, bytes: Uint8Array): UnaryResult<MessageShape<O>> {
+export function decodeResponse<O extends DescMessage>(schema: O, bytes: Uint8Array): UnaryResult<MessageShape<O>> {
   try {
     return { kind: 'answer', message: fromBinary(schema, bytes, { readUnknownFields: false }) };
   } catch (cause) {
@@ -49,5 +49,5 @@ export function explained(end: StreamEnd): Failed {
   if (end.kind === 'unimplemented') return garbled(`The server responded with HTTP status ${end.status ?? 404}`);
   if (end.kind !== 'refused' || (end.detail !== undefined && end.detail.code !== '')) return end;
   const reason = `The server responded with ${end.code}: ${end.message}`;
-  return PASSING_CODES.has(end.code) ? lost(reason) : garbled(reason);
+  return TRANSIENT_CODES.has(end.code) ? lost(reason) : garbled(reason);
 }

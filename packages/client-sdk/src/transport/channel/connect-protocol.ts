@@ -9,7 +9,7 @@ export const UNARY_TYPE = 'application/proto';
 export const ERROR_BYTES_MAX = 65_536;
 
 /** The statuses that a proxy returns if the server behind it is down or overloaded. */
-const PASSING_STATUS: ReadonlySet<number> = new Set([408, 429, 502, 503, 504]);
+const TRANSIENT_STATUSES: ReadonlySet<number> = new Set([408, 429, 502, 503, 504]);
 
 /** The maximum number of details to examine in an error. zkl's is usually the only one. */
 const DETAILS_MAX = 16;
@@ -31,7 +31,7 @@ export function tokenHeader(token: string | undefined): Record<string, string> {
 /** The failure for a response whose status is not 200. */
 export function failureOfResponse(status: number, body: Uint8Array): Failed {
   const reason = `The server responded with HTTP status ${status}`;
-  return parseErrorBody(body) ?? (PASSING_STATUS.has(status) ? lost(reason) : garbled(reason));
+  return parseErrorBody(body) ?? (TRANSIENT_STATUSES.has(status) ? lost(reason) : garbled(reason));
 }
 
 /** Parses the last envelope of a stream, which says how the stream ended. */

@@ -1,4 +1,4 @@
-import { pathMistake } from '@zkl/wire/internal';
+import { pathHint } from '@zkl/wire/internal';
 import { badArguments, onlyKnown } from '../../base/options/validate.js';
 import { loadBuiltin } from '../connection/load-builtin.js';
 import { requireToken } from './token-source.js';
@@ -22,7 +22,7 @@ function readToken(file: string): string {
   try {
     text = loadBuiltin('node:fs').readFileSync(file, 'latin1');
   } catch (error) {
-    const cause = pathMistake(file) ?? (error as Error).message;
+    const cause = pathHint(file) ?? (error as Error).message;
     throw badArguments(`The token file cannot be read: ${cause}`, 'Pass the path of a file');
   }
   // A token is ASCII, so dropping the byte order mark and zero bytes also handles UTF-16 files.

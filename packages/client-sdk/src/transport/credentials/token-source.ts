@@ -17,7 +17,7 @@ const LOOPBACK = /^http:\/\/(?:localhost|127(?:\.\d+){3}|\[::1\]):/;
 type Token = NonNullable<Credentials['token']>;
 
 /** A bearer token, or the failure of a call that cannot get one. It never rejects. */
-export type TokenAnswer = Promise<string | Failed>;
+export type TokenResult = Promise<string | Failed>;
 
 /**
  * Supplies the bearer token to all channels of a client. It decides to which servers the token may
@@ -26,10 +26,10 @@ export type TokenAnswer = Promise<string | Failed>;
 export class TokenSource {
   readonly #token: Token;
   readonly #mayGoTo: (url: string) => boolean;
-  #current: TokenAnswer | undefined;
+  #current: TokenResult | undefined;
   /** The last JWT that a server accepted. */
-  #accepted: TokenAnswer | undefined;
-  #asking: TokenAnswer | undefined;
+  #accepted: TokenResult | undefined;
+  #asking: TokenResult | undefined;
   #answeredAtMs = 0;
   #staleAtMs = Infinity;
 
@@ -48,7 +48,7 @@ export class TokenSource {
   }
 
   /** The token for a call to this server. */
-  tokenFor(url: string): TokenAnswer {
+  tokenFor(url: string): TokenResult {
     if (!this.#mayGoTo(url))
       return Promise.resolve({ ...lost(notInClearText(url), undefined, false), variant: 'clearText' });
     const isStale = performance.now() >= Math.max(this.#staleAtMs, this.#answeredAtMs + ASK_PAUSE_MS);
@@ -70,7 +70,7 @@ export class TokenSource {
    * Fetches a new token before `used` expires, and calls `onRenewed` once it has one. Calls keep
    * using the old token meanwhile, even if the issuer fails. Returns a function that cancels it.
    */
-  renew(used: TokenAnswer, holdsMs: number, onRenewed: () => void): () => void {
+  renew(used: TokenResult, holdsMs: number, onRenewed: () => void): () => void {
     let timer: ReturnType<typeof setTimeout> | undefined;
     const arm = (ms: number): void => {
       timer = backgroundTimeout(() => void look(), Math.max(RENEW_PAUSE_MS, ms));
@@ -93,7 +93,7 @@ export class TokenSource {
     };
   }
 
-  #ask(): TokenAnswer {
+  #ask(): TokenResult {
     return (this.#asking ??= answerOf(this.#token).then((answer) => {
       if (typeof answer === 'string') {
         this.#current = this.#asking;
@@ -106,7 +106,7 @@ export class TokenSource {
   }
 }
 
-async function answerOf(token: Token): TokenAnswer {
+async function answerOf(token: Token): TokenResult {
   if (typeof token === 'string') return token;
   let timer: ReturnType<typeof setTimeout> | undefined;
   try {

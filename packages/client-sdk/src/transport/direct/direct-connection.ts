@@ -23,7 +23,7 @@ import {
   type CallRefusal,
 } from '@zkl/wire';
 import { PING_RECEIVING } from '@zkl/wire/internal';
-import { decodeAnswer, ENDED, garbled, lost } from '../channel/call-results.js';
+import { decodeResponse, ENDED, garbled, lost } from '../channel/call-results.js';
 import type { Failed } from '../channel/channel.js';
 import { Call } from '../connection/call.js';
 import type { Connection, ConnectionEvents } from '../connection/connection.js';
@@ -305,6 +305,6 @@ function readRefusal({ code, message, detail }: CallRefusal): Failed {
     if (code === 'unavailable') return lost('The server is starting or shutting down');
     return { kind: 'refused', code, message, detail: undefined };
   }
-  const decoded = decodeAnswer(ErrorDetailSchema, detail);
+  const decoded = decodeResponse(ErrorDetailSchema, detail);
   return decoded.kind === 'answer' ? { kind: 'refused', code, message, detail: decoded.message } : decoded;
 }

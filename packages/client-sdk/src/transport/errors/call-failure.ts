@@ -54,7 +54,7 @@ const TOLD_AT_ONCE: ReadonlySet<string> = new Set(['TOO_MANY_CONNECTIONS', 'TOO_
  *
  * @param credentialsToo - Include refused credentials, because a new token has been tried too.
  */
-export function isToldAtOnce(failure: Failure | undefined, credentialsToo = false): failure is Refusal {
+export function failsFast(failure: Failure | undefined, credentialsToo = false): failure is Refusal {
   const code = failure?.kind === 'refused' ? failure.detail?.code : undefined;
   return TOLD_AT_ONCE.has(code ?? '') || (credentialsToo && code === 'CREDENTIALS_REFUSED');
 }
@@ -68,7 +68,7 @@ export function isTlsFailure(failure: Failure | undefined): boolean {
 const WAIT_CODES: ReadonlySet<string> = new Set(['THROTTLED', 'DISK_FULL', 'TOO_MANY_CLIENTS', 'TOO_MANY_REQUESTS']);
 
 /** Whether failing over would not help, so that the request should be retried after a backoff. */
-export function isOfAnyServer(code: string): boolean {
+export function isClusterWide(code: string): boolean {
   return WAIT_CODES.has(code) || code === 'OUT_OF_ORDER';
 }
 
@@ -141,7 +141,7 @@ export function ownRefusal(code: string, hint: string, retryable = true): Refusa
 }
 
 /** The error after too many invalid responses. */
-export function garbledError(call: CallAttempts, failure: Garbled, address: string): ZklError {
+export function malformedReplyError(call: CallAttempts, failure: Garbled, address: string): ZklError {
   return makeError({
     code: 'PROTOCOL',
     message: `${address} does not respond like a zkl server: ${lowerFirst(failure.reason)}`,
@@ -159,7 +159,7 @@ export function failureError(call: CallAttempts, failure: Failure, address: stri
     case 'refused':
       return refusalError(call, failure, address);
     case 'garbled':
-      return garbledError(call, failure, address);
+      return malformedReplyError(call, failure, address);
     case 'lost':
       return connectionLossError(call, failure, `${address} could not be reached`);
     case 'slow':

@@ -17,7 +17,7 @@ import type {
   UnaryMethod,
   UnaryResult,
 } from '../channel/channel.js';
-import { decodeAnswer, explained, garbled, isUnknownMethod, lost } from '../channel/call-results.js';
+import { decodeResponse, explained, garbled, isUnknownMethod, lost } from '../channel/call-results.js';
 import {
   connectHeaders,
   ERROR_BYTES_MAX,
@@ -79,7 +79,7 @@ class FetchChannel implements Channel {
       const type = response.headers.get('content-type');
       const body = await readBounded(response, this.#target.messageBytesMax, this.#onTransfer);
       if (type !== UNARY_TYPE) return garbled(`The reply has the unexpected content-type ${JSON.stringify(type)}`);
-      return decodeAnswer(method.output, body);
+      return decodeResponse(method.output, body);
     }, onResult);
   }
 
@@ -112,7 +112,7 @@ class FetchChannel implements Channel {
       this.#streams.add(stream);
       try {
         return await this.#readStream(response.body, stream, async (payload) => {
-          const decoded = decodeAnswer(method.output, payload);
+          const decoded = decodeResponse(method.output, payload);
           // Deliver nothing once the call has been cancelled.
           if (decoded.kind === 'answer' && this.#controllers.has(controller)) await onMessage(decoded.message);
           return decoded.kind === 'answer' ? undefined : decoded;

@@ -3,7 +3,7 @@ import type { Socket } from 'node:net';
 import { isServiceName } from '../../base/options/service-name.js';
 import { loadBuiltin } from '../connection/load-builtin.js';
 import type { Dial } from './dial.js';
-import { Turns } from './srv-selection.js';
+import { SrvSelector } from './srv-selection.js';
 
 type OnLookup = (error: NodeJS.ErrnoException | null, found: string | LookupAddress[], family?: number) => void;
 
@@ -14,9 +14,9 @@ type OnLookup = (error: NodeJS.ErrnoException | null, found: string | LookupAddr
  * @param makeSocket - Creates an unconnected socket.
  */
 export function dialByName(makeSocket: () => Socket): (...to: Parameters<Dial>) => Socket {
-  const turns = new Map<string, Turns>();
-  const turnsOf = (host: string): Turns => {
-    const known = turns.get(host) ?? new Turns();
+  const turns = new Map<string, SrvSelector>();
+  const turnsOf = (host: string): SrvSelector => {
+    const known = turns.get(host) ?? new SrvSelector();
     turns.set(host, known);
     return known;
   };
@@ -64,7 +64,7 @@ function resolverFor(socket: Socket): Resolver {
  * Moves the next address of the rotation to the front, within the address family that the system
  * prefers.
  */
-function withTurn(addresses: readonly LookupAddress[], turns: Turns): LookupAddress[] {
+function withTurn(addresses: readonly LookupAddress[], turns: SrvSelector): LookupAddress[] {
   const alike = addresses.filter(({ family }) => family === addresses[0]?.family);
   if (alike.length < 2) return [...addresses];
   const targets = alike.map((address) => ({ address, name: address.address, port: 0, priority: 0, weight: 0 }));

@@ -1,7 +1,7 @@
 import { toBinary, type DescMessage, type DescMethodBiDiStreaming, type MessageShape } from '@bufbuild/protobuf';
 import { Socket } from 'node:net';
 import { ownRefusal } from '../errors/call-failure.js';
-import { decodeAnswer, ENDED, explained, garbled } from '../channel/call-results.js';
+import { decodeResponse, ENDED, explained, garbled } from '../channel/call-results.js';
 import type {
   CancelCall,
   Channel,
@@ -22,7 +22,7 @@ import type { Connection, ConnectionEvents } from '../connection/connection.js';
 import { dialTo, hostOf, makeSocket, type Dial } from './dial.js';
 import { dialByName } from './dial-by-name.js';
 import { TlsConnection } from './tls-connection.js';
-import { TlsMistake } from './tls-config-error.js';
+import { TlsConfigError } from './tls-config-error.js';
 
 /** The timeouts for connecting, and then for the server's greeting, in milliseconds. */
 const CONNECT_TIMEOUT_MS = 5_000;
@@ -70,7 +70,7 @@ class NodeChannel implements Channel {
     let reply: Uint8Array | undefined;
     const onEnd = (end: StreamEnd): void => {
       if (end !== ENDED) onResult(end.kind === 'unimplemented' ? explained(end) : end);
-      else onResult(reply === undefined ? garbled('The reply has no message') : decodeAnswer(method.output, reply));
+      else onResult(reply === undefined ? garbled('The reply has no message') : decodeResponse(method.output, reply));
     };
     const call = new Call(
       method,
@@ -172,7 +172,7 @@ class NodeChannel implements Channel {
   /** Fails the calls that were waiting for the connection. It fails its started calls itself. */
   #onClosed(isForeign: boolean, cause: unknown): void {
     this.#abandon();
-    if (cause instanceof TlsMistake) {
+    if (cause instanceof TlsConfigError) {
       for (const call of this.#waiting()) call.onEnd(ownRefusal('TLS_FAILED', cause.message));
       return;
     }

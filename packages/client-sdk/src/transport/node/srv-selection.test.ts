@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
-import { Turns } from './srv-selection.js';
+import { SrvSelector } from './srv-selection.js';
 
 const target = (name: string, priority = 0, weight = 0) => ({ name, port: 1, priority, weight });
 
 it('gives each server its turn before one has it again', () => {
-  const turns = new Turns();
+  const turns = new SrvSelector();
   const targets = [target('a'), target('b'), target('c')];
   const round = () => targets.map(() => turns.next(targets, 0)?.name).sort();
   expect(round()).toEqual(['a', 'b', 'c']);
@@ -12,7 +12,7 @@ it('gives each server its turn before one has it again', () => {
 });
 
 it('takes the next priority when all of the lowest had their turn, and begins anew after a while', () => {
-  const turns = new Turns();
+  const turns = new SrvSelector();
   const targets = [target('spare', 2), target('a', 1), target('b', 1)];
   const first = [turns.next(targets, 0)?.name, turns.next(targets, 0)?.name].sort();
   expect([...first, turns.next(targets, 0)?.name]).toEqual(['a', 'b', 'spare']);
@@ -21,10 +21,10 @@ it('takes the next priority when all of the lowest had their turn, and begins an
 
 it('chooses by weight', () => {
   const targets = [target('light', 0, 10), target('heavy', 0, 90)];
-  const chosen = (random: number) => new Turns(() => random).next(targets, 0)?.name;
+  const chosen = (random: number) => new SrvSelector(() => random).next(targets, 0)?.name;
   expect([chosen(0), chosen(0.09), chosen(0.12), chosen(0.999)]).toEqual(['light', 'light', 'heavy', 'heavy']);
 });
 
 it('has nobody to choose where there is nobody', () => {
-  expect(new Turns().next([], 0)).toBeUndefined();
+  expect(new SrvSelector().next([], 0)).toBeUndefined();
 });

@@ -11,7 +11,7 @@ type Target = Pick<SrvRecord, 'name' | 'port' | 'priority' | 'weight'>;
  * the previous one, because the cause of that connection's failure may persist. As RFC 2782
  * requires, the lowest priority comes first, and within a priority the choice is random by weight.
  */
-export class Turns {
+export class SrvSelector {
   readonly #tried = new Map<string, number>();
   readonly #random: () => number;
 

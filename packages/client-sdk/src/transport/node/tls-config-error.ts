@@ -1,7 +1,7 @@
 import type { PeerCertificate, TLSSocket } from 'node:tls';
 
 /** A handshake failure that will repeat until the configuration is fixed. The message says how. */
-export class TlsMistake extends Error {}
+export class TlsConfigError extends Error {}
 
 type TlsError = NodeJS.ErrnoException & { host?: string; cert?: PeerCertificate; reason?: string };
 
@@ -18,12 +18,12 @@ const CURES: Readonly<Record<string, string>> = {
 };
 
 /**
- * Converts a configuration error into a {@link TlsMistake}. A reset connection is not one, because
- * the server may just be stopping.
+ * Converts a configuration error into a {@link TlsConfigError}. A reset connection is not one,
+ * because the server may just be stopping.
  */
 export function explainTlsError(error: TlsError, socket: TLSSocket): Error {
   const cure = cureOf(error, Boolean(socket.authorizationError));
-  if (cure !== undefined) return new TlsMistake(cure, { cause: error });
+  if (cure !== undefined) return new TlsConfigError(cure, { cause: error });
   if (error.code !== 'ECONNRESET') return error;
   return new Error(
     'the server closed the connection during the TLS handshake: it is shutting down, is at its connection limit, or does not use TLS',

@@ -6,7 +6,7 @@ import type { CoreContext } from '../core-context.js';
 import type { HistoryResult, Input, LeaderRefusal, MemberChange, TransferRefusal } from '../core-io.js';
 import { compareHistories, countsFor } from '../election.js';
 import { RecoveringMembers } from './recovering-members.js';
-import { blocksQuorum, hasSlowLinks, shouldYield } from './step-down.js';
+import { blocksQuorum, hasSlowLinks, shouldStepDown } from './step-down.js';
 import { LeadershipTransfer } from './leadership-transfer.js';
 import { LearnerProgress } from '../learner-progress.js';
 import { LearnerSender } from './learner-sender.js';
@@ -406,7 +406,7 @@ export class Leader {
    * disks have failed too, they could elect nobody, and reads would stop as well.
    */
   #yieldIfDiskFailed(): void {
-    const yields = shouldYield(this.#ctx);
+    const yields = shouldStepDown(this.#ctx);
     if (yields) this.#proposeEmptyBlock();
     this.#isYielding = yields;
     const { id, last, quorums } = this.#ctx;

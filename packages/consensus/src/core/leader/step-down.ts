@@ -22,7 +22,7 @@ const APPEND_BYTES_MAX = 1 << 20;
  * Whether a leader should step down although the others commit without its failed disk. If they are
  * slow, it stays until it holds as many unwritten blocks as a follower may.
  */
-export function shouldYield(ctx: CoreContext): boolean {
+export function shouldStepDown(ctx: CoreContext): boolean {
   if (!ctx.disk.isFailed) return false;
   return ctx.disk.unwrittenBytes >= ctx.options.inflightBytes || isQuickQuorum(ctx, ({ counts }) => counts);
 }

@@ -1,7 +1,7 @@
 import { endsAfter, type Block } from '../../core/block.js';
 import type { ConsensusCore } from '../../core/consensus-core.js';
 import { minZxid, sameZxid, type Zxid } from '../../core/zxid.js';
-import type { Pacer } from './snapshot-pacer.js';
+import type { SnapshotPacer } from './snapshot-pacer.js';
 import type { LogStore } from '../ports.js';
 import { splitSnapshot, type StateSnapshot } from './snapshot-prefix.js';
 import type { Snapshots, UnsavedSnapshot } from './snapshots.js';
@@ -36,7 +36,7 @@ export function copySourceOf(
   core: Pick<ConsensusCore, 'blocksAfter' | 'memoryStart'>,
   logStore: Pick<LogStore, 'read' | 'openSnapshot'>,
   snapshots: Pick<Snapshots, 'takeNow' | 'openUnsaved'>,
-  pacer: Pick<Pacer, 'pay'>,
+  pacer: Pick<SnapshotPacer, 'pay'>,
 ): CopySource {
   return {
     openSnapshot: async () => {

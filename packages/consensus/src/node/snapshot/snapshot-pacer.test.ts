@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Pacer } from './snapshot-pacer.js';
+import { SnapshotPacer } from './snapshot-pacer.js';
 import { TestClock } from '../../testing/test-clock.js';
 
 const MB = 1_000_000;
@@ -9,12 +9,12 @@ function setUp(options: { readonly isIdle?: boolean } = {}) {
   const clock = new TestClock();
   const log = { bytes: 0 };
   const logBytes = (): number => log.bytes + (options.isIdle === true ? 0 : clock.nowMs);
-  const pacer = new Pacer({ clock, bytesPerSecond: 10 * MB, logBytes });
+  const pacer = new SnapshotPacer({ clock, bytesPerSecond: 10 * MB, logBytes });
   return { clock, log, pacer };
 }
 
 /** Charges the pacer for 100 kB chunks in a loop, and counts the chunks that it lets through. */
-function keepPaying(pacer: Pacer, workMs = 0): { readonly paid: () => number } {
+function keepPaying(pacer: SnapshotPacer, workMs = 0): { readonly paid: () => number } {
   let paid = 0;
   void (async (): Promise<void> => {
     for (;;) {

@@ -20,7 +20,7 @@ const WAIT_MS_MIN = 2;
 const IDLE_MS = 250;
 const IDLE_FACTOR = 4;
 
-export interface PacerOptions {
+export interface SnapshotPacerOptions {
   readonly clock: Pick<Clock, 'monotonicMs' | 'every'>;
   /** The rate limit of background work, such as snapshots, while clients are writing. */
   readonly bytesPerSecond: number;
@@ -41,15 +41,15 @@ export interface PacerOptions {
  * takes longer to reach a new server, and more log is retained and replayed. `npm run bench --
  * compare --rows snapshot,transfer` measures the effect on writers.
  */
-export class Pacer {
-  readonly #options: PacerOptions;
+export class SnapshotPacer {
+  readonly #options: SnapshotPacerOptions;
   readonly #waking = new Set<() => void>();
   /** The time from which the next chunk may start, given the cost of all earlier chunks. */
   #dueMs = Number.NEGATIVE_INFINITY;
   #logBytes: number;
   #grewMs: number;
 
-  constructor(options: PacerOptions) {
+  constructor(options: SnapshotPacerOptions) {
     this.#options = options;
     this.#logBytes = options.logBytes();
     this.#grewMs = options.clock.monotonicMs();

@@ -3,7 +3,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { ZXID_ZERO, type Zxid } from '../../core/zxid.js';
 import { LoopbackNetwork } from '../../memory/loopback-network.js';
 import { MemoryLogStore } from '../../memory/memory-log-store.js';
-import { Pacer } from './snapshot-pacer.js';
+import { SnapshotPacer } from './snapshot-pacer.js';
 import type { PeerTransport, SnapshotReader } from '../ports.js';
 import { SnapshotBacklog } from './snapshot-backlog.js';
 import { Snapshots, type SnapshotsOptions } from './snapshots.js';
@@ -31,7 +31,7 @@ function makeSnapshots(store: MemoryLogStore = new MemoryLogStore(), options: Pa
     transport: new LoopbackNetwork().transport(1),
     clock,
     random: () => 0,
-    pacer: new Pacer({ clock, bytesPerSecond: 1 << 20, logBytes: () => store.bytesSinceSnapshot }),
+    pacer: new SnapshotPacer({ clock, bytesPerSecond: 1 << 20, logBytes: () => store.bytesSinceSnapshot }),
     everyBytes: 0,
     backlog: backlogOf(clock),
     replayEnd: () => ZXID_ZERO,
@@ -41,7 +41,7 @@ function makeSnapshots(store: MemoryLogStore = new MemoryLogStore(), options: Pa
     isSynchronising: () => false,
     onProgress: () => undefined,
     onSent: () => undefined,
-    onRoom: () => reported.push(snapshots.isWithoutRoom),
+    onRoom: () => reported.push(snapshots.isOutOfSpace),
     onFatal: (error) => failures.push(error),
     ...options,
   });
@@ -227,7 +227,7 @@ function makePaced(options: { readonly random?: () => number } = {}) {
     clock,
     random: options.random ?? ((): number => 0),
     // The log grows by one byte per millisecond, so the pacer never considers it idle.
-    pacer: new Pacer({ clock, bytesPerSecond: 1 << 20, logBytes: () => clock.nowMs }),
+    pacer: new SnapshotPacer({ clock, bytesPerSecond: 1 << 20, logBytes: () => clock.nowMs }),
     everyBytes: 1_000,
     backlog: backlogOf(clock),
     replayEnd: () => at(applier.replayEnd),

@@ -2,7 +2,7 @@ import type { LoggedMemberList } from '../../core/member-list.js';
 import type { ServerId } from '../../core/server-id.js';
 import { compareZxid, ZXID_ZERO, type Zxid } from '../../core/zxid.js';
 import { isDiskFull } from '../persister.js';
-import type { Pacer } from './snapshot-pacer.js';
+import type { SnapshotPacer } from './snapshot-pacer.js';
 import type { Clock, LogStore, PeerTransport, SnapshotReader, StateMachine } from '../ports.js';
 import type { SnapshotBacklog } from './snapshot-backlog.js';
 import { encodeSnapshotPrefix } from './snapshot-prefix.js';
@@ -38,7 +38,7 @@ export interface SnapshotsOptions {
   readonly random: () => number;
   /** The log growth after which a snapshot is due: see `NodeLimits.snapshotEveryBytes`. */
   readonly everyBytes: number;
-  readonly pacer: Pacer;
+  readonly pacer: SnapshotPacer;
   readonly backlog: SnapshotBacklog;
   readonly applied: () => Zxid;
   /** Returns the zxid up to which committed blocks are only on disk. */
@@ -113,7 +113,7 @@ export class Snapshots {
   }
 
   /** True if the last snapshot failed because the disk was full. */
-  get isWithoutRoom(): boolean {
+  get isOutOfSpace(): boolean {
     return this.#diskFullAtMs !== undefined;
   }
 
@@ -185,9 +185,9 @@ export class Snapshots {
   }
 
   #setDiskFullAt(diskFullAtMs: number | undefined): void {
-    const before = this.isWithoutRoom;
+    const before = this.isOutOfSpace;
     this.#diskFullAtMs = diskFullAtMs;
-    if (before !== this.isWithoutRoom) this.#options.onRoom();
+    if (before !== this.isOutOfSpace) this.#options.onRoom();
   }
 
   #isDue(): boolean {

@@ -1,6 +1,6 @@
 import { Inspector, type Overview } from '@zkl/client-sdk/inspect';
 import {
-  problemsOf,
+  findProblems,
   readDataFacts,
   readOverview,
   type Problem,
@@ -37,7 +37,7 @@ function useProblems(overview: Overview): Problem[] {
     DATA_INTERVAL_MS,
     [],
   );
-  return problemsOf({ ...overview, reports: full?.reports ?? [], data }).filter(
+  return findProblems({ ...overview, reports: full?.reports ?? [], data }).filter(
     ({ name }) => !WITH_OWN_VIEW.includes(name),
   );
 }

@@ -7,10 +7,10 @@ import {
   jobStates,
   listJobs,
   readJob,
-  RUNNERS,
+  RUNNERS_ZNODE,
   RUNNERS_DATA,
   SCHEDULES_PATH,
-  statusOf,
+  jobStatusOf,
 } from '@zkl/client-sdk/internal';
 import type { Client, JobStatus } from '@zkl/client-sdk/web';
 import { serverNowMs } from '../app-shell/cluster-state.js';
@@ -39,14 +39,14 @@ export async function readJobs(client: Client, path: string | undefined, signal:
 async function jobAt(client: Client, path: string, signal: AbortSignal): Promise<Job | undefined> {
   const options = { ...LOCAL, signal };
   // A missing znode fails only its part of a multi-read, so a poll counts as no failed request.
-  const { answers } = await client.multiRead([{ exists: path }, { get: childOf(path, RUNNERS) }], options);
+  const { answers } = await client.multiRead([{ exists: path }, { get: childOf(path, RUNNERS_ZNODE) }], options);
   const [own, queue] = answers;
   if (own.kind === 'failed') throw own.error;
   if (queue.kind !== 'node' || queue.node.text() !== RUNNERS_DATA) return undefined;
   const znodes = await readJob(client, path, options);
   // As in the list of all jobs, because jobs with different parents may have the same name.
   const name = parentOf(path) === SCHEDULES_PATH ? nameOf(path) : path;
-  return znodes && toJob(statusOf(name, path, znodes, serverNowMs()), path);
+  return znodes && toJob(jobStatusOf(name, path, znodes, serverNowMs()), path);
 }
 
 function toJob(status: JobStatus, path: string): Job {

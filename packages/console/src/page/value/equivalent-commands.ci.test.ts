@@ -1,16 +1,16 @@
 import fc from 'fast-check';
 import { execFileSync } from 'node:child_process';
-import { shellWord } from '@zkl/client-sdk/internal/problems';
+import { shellQuote } from '@zkl/client-sdk/internal/problems';
 import { describe, expect, it } from 'vitest';
 import { createCommand, deleteCommand, quotaCommand, setCommand } from './equivalent-commands.js';
 import { parseQuota, parseTtl } from './form-numbers.js';
 import { encodeText } from './value-text.js';
 
-describe('shellWord', () => {
+describe('shellQuote', () => {
   it('passes any word through a shell, and shows only visible characters', { tags: 'posix' }, () => {
     const unit = fc.constantFrom(...'a1/ \'"\\$`*?~#%!&;|<>(){}[]=-é\t\u202e\u200b\u2028\ufeff');
     const words = fc.sample(fc.string({ unit }), 150);
-    const line = words.map(shellWord).join(' ');
+    const line = words.map(shellQuote).join(' ');
     expect(line).not.toMatch(/[\t\u202e\u200b\u2028\ufeff]/);
     expect(execFileSync('sh', ['-c', `printf '%s\\n' ${line}`], { encoding: 'utf8' })).toBe(`${words.join('\n')}\n`);
   });

@@ -1,5 +1,5 @@
 /** The `zkl` commands that are equivalent to the page's writes, quoted for a POSIX shell. */
-import { INVISIBLE, shellWord } from '@zkl/client-sdk/internal/problems';
+import { INVISIBLE, shellQuote } from '@zkl/client-sdk/internal/problems';
 import type { Quota } from '@zkl/client-sdk/web';
 import { hex } from '../format.js';
 import { decodeText } from './value-text.js';
@@ -16,7 +16,7 @@ function dataArguments(data: Uint8Array | null): string[] {
 }
 
 function command(...words: string[]): string {
-  return ['zkl', ...words].map(shellWord).join(' ');
+  return ['zkl', ...words].map(shellQuote).join(' ');
 }
 
 /** @param fromZxid - The zxid of the earlier version that is restored, if any. */

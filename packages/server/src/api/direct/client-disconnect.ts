@@ -10,7 +10,7 @@ const RESET_CODES: ReadonlySet<string> = new Set(['ECONNRESET', 'EPIPE']);
  * Calls `callback` when the client's side closes or resets the connection. A connection that merely
  * goes silent does not trigger it, because the client may still be alive.
  */
-export function onClientGone(socket: Socket, callback: () => void): void {
+export function onClientDisconnect(socket: Socket, callback: () => void): void {
   socket.on('end', callback);
   socket.on('error', ({ code = '' }: NodeJS.ErrnoException) => {
     if (RESET_CODES.has(code)) callback();

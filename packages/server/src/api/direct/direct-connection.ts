@@ -23,22 +23,26 @@ import {
   type CallStart,
 } from '@zkl/wire';
 import { PING_RECEIVING } from '@zkl/wire/internal';
-import { HOLDING, type HeldSocket, type Holding } from '../../coordination/client-limits/connection-charges.js';
+import {
+  CHARGES,
+  type ChargedSocket,
+  type ConnectionCharges,
+} from '../../coordination/client-limits/connection-charges.js';
 import type { AccessControl } from '../../security/auth/access-control.js';
 import { NEEDS } from '../../security/auth/required-rights.js';
 import type { Permit } from '../../security/auth/permit.js';
 import { toConnectError } from '../rpc/connect-error.js';
 import { STREAM_BYTES } from '../rpc/call-charges.js';
 import type { PartialRequest, PartialRequests } from '../rpc/partial-requests.js';
-import { STRANGER_BYTES_MAX, tooLarge } from '../rpc/request-limits.js';
+import { UNGRANTED_BYTES_MAX, tooLarge } from '../rpc/request-limits.js';
 import { refusalOf, type CallAnswer, type RpcCalls } from '../rpc/rpc-calls.js';
 import { frameOf } from '../grpc/grpc-body.js';
 import type { ResolvedPortLimits } from '../../options/port-limits.js';
 import { ControlWindow, ResetBucket } from '../port/flood-limits.js';
 import { rejected, type Failure } from '../../base/errors/failure.js';
 import { DRAINING, refusalIn, UNIMPLEMENTED } from './call-refusal.js';
-import { onClientGone } from './client-disconnect.js';
-import { BUFFERED_BYTES_MAX, CLOGGED_BYTES, DirectStream, type StreamCarrier } from './direct-stream.js';
+import { onClientDisconnect } from './client-disconnect.js';
+import { BUFFERED_BYTES_MAX, HIGH_WATER_BYTES, DirectStream, type StreamCarrier } from './direct-stream.js';
 import { UnaryCall, type RunningCall } from './unary-call.js';
 
 const AUTHENTICATE = `/${AuthService.typeName}/Authenticate`;
@@ -63,7 +67,7 @@ export class DirectConnection implements StreamCarrier {
   readonly #options: DirectOptions;
   readonly #limits: ResolvedPortLimits;
   readonly #permit: Permit | undefined;
-  readonly #holding: Holding;
+  readonly #holding: ConnectionCharges;
   readonly #stopListening: (() => void) | undefined;
   readonly #cutter: FrameCutter;
   readonly #calls = new Map<number, RunningCall>();
@@ -102,11 +106,11 @@ export class DirectConnection implements StreamCarrier {
   isPingPending = false;
 
   /** `socket` is paused, and `head` holds the bytes already read from it, including the magic. */
-  constructor(socket: Socket & HeldSocket, head: Buffer, options: DirectOptions, limits: ResolvedPortLimits) {
+  constructor(socket: Socket & ChargedSocket, head: Buffer, options: DirectOptions, limits: ResolvedPortLimits) {
     this.#socket = socket;
     this.#options = options;
     this.#limits = limits;
-    this.#holding = socket[HOLDING]!;
+    this.#holding = socket[CHARGES]!;
     this.#holding.close = () => this.destroy();
     this.#cutter = new FrameCutter(options.readMaxBytes);
     this.#permit = options.accessControl.ofConnection(socket);
@@ -118,7 +122,7 @@ export class DirectConnection implements StreamCarrier {
     socket.on('drain', () => this.#onDrain());
     // A half-closed connection is useless, so close it even if the socket has `allowHalfOpen` set.
     socket.on('end', () => socket.destroy());
-    onClientGone(socket, () => (this.#isClientGone = !this.#isEnding));
+    onClientDisconnect(socket, () => (this.#isClientGone = !this.#isEnding));
     socket.on('close', () => this.#onClose());
     socket.write(CALL_GREETING);
     if (head.byteLength > CALL_MAGIC.byteLength) this.#cutter.push(head.subarray(CALL_MAGIC.byteLength));
@@ -234,7 +238,7 @@ export class DirectConnection implements StreamCarrier {
   #await(): void {
     const { held } = this.#cutter;
     if (held === 0 || this.#mustHold()) return this.#endPartialRequest();
-    const isGuarded = held > STRANGER_BYTES_MAX && this.#permit?.isEnforced === true;
+    const isGuarded = held > UNGRANTED_BYTES_MAX && this.#permit?.isEnforced === true;
     const failure = isGuarded ? this.#permit?.check(NEEDS.largeMessage) : undefined;
     if (failure !== undefined) return this.#failAll(toConnectError(failure, 0));
     this.#partialRequest ??= this.#options.partialRequests.begin((why) =>
@@ -374,7 +378,7 @@ export class DirectConnection implements StreamCarrier {
     if (this.#isOver || this.#socket.writableEnded) return;
     this.#socket.write(bytes);
     this.#holding.onWritten(this.#socket, bytes);
-    if (this.#holds(CLOGGED_BYTES)) this.#isClogged = true;
+    if (this.#holds(HIGH_WATER_BYTES)) this.#isClogged = true;
   }
 
   /**

@@ -9,7 +9,7 @@ export const BUFFERED_BYTES_MAX = 256 * 1024;
  * Unsent bytes in the socket at which the server stops reading requests, so that a client that does
  * not read its responses cannot make them pile up.
  */
-export const CLOGGED_BYTES = 4 * 1024 * 1024;
+export const HIGH_WATER_BYTES = 4 * 1024 * 1024;
 
 /** The operations that a `DirectStream` needs from its connection. */
 export interface StreamCarrier {

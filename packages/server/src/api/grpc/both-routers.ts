@@ -1,8 +1,8 @@
 import type { ConnectRouter } from '@connectrpc/connect';
-import type { PlainGrpc } from './grpc-fast-path.js';
+import type { GrpcFastPath } from './grpc-fast-path.js';
 
 /** Returns a router that registers each service both with Connect and with the gRPC fast path. */
-export function addToBoth(router: ConnectRouter, rpc: PlainGrpc): ConnectRouter {
+export function addToBoth(router: ConnectRouter, rpc: GrpcFastPath): ConnectRouter {
   const both: ConnectRouter = {
     handlers: router.handlers,
     service: (service, implementation, options) => {

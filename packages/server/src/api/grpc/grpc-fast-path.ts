@@ -8,12 +8,12 @@ import type { Permit } from '../../security/auth/permit.js';
 import { chargeCall, STREAM_BYTES } from '../rpc/call-charges.js';
 import { toConnectError } from '../rpc/connect-error.js';
 import type { PartialRequests } from '../rpc/partial-requests.js';
-import type { StrangerCalls } from '../rpc/ungranted-calls.js';
-import type { Holding } from '../../coordination/client-limits/connection-charges.js';
+import type { UngrantedCalls } from '../rpc/ungranted-calls.js';
+import type { ConnectionCharges } from '../../coordination/client-limits/connection-charges.js';
 import { rejected, type Failure } from '../../base/errors/failure.js';
 import type { Logger } from '../../base/logging/logger.js';
 import { frameOf, readMessage } from './grpc-body.js';
-import { decodeRequest, requestBytesMax, STRANGER_BYTES_MAX } from '../rpc/request-limits.js';
+import { decodeRequest, requestBytesMax, UNGRANTED_BYTES_MAX } from '../rpc/request-limits.js';
 import { RpcCall } from '../rpc/rpc-call.js';
 import { refusalOf, type CallAnswer, type RpcCalls } from '../rpc/rpc-calls.js';
 import type { OpenStream, RpcStream } from '../rpc/rpc-stream.js';
@@ -22,12 +22,12 @@ import { GrpcStream } from './grpc-stream.js';
 import { LARGE_REPLY_BYTES, ReplyWindow } from './reply-window.js';
 import { trailersOf } from './trailers.js';
 
-/** Options of `PlainGrpc`. */
-export interface PlainGrpcOptions {
+/** Options of `GrpcFastPath`. */
+export interface GrpcFastPathOptions {
   /** Size limit of one request message, in bytes. */
   readonly readMaxBytes: number;
   readonly partialRequests: PartialRequests;
-  readonly strangerCalls: StrangerCalls;
+  readonly ungrantedCalls: UngrantedCalls;
   /** The tracing middleware, for refused calls. All others reach it through their services. */
   readonly spans: WrapHandler | undefined;
   readonly logger: Logger;
@@ -61,13 +61,13 @@ const CONTENT_TYPES: ReadonlySet<string | undefined> = new Set(['application/grp
  * It handles only what gRPC clients send by default: uncompressed binary protobuf. Everything else
  * (JSON, compression, other protocols, browsers) falls back to Connect, invisibly to the client.
  */
-export class PlainGrpc implements RpcCalls {
-  readonly #options: PlainGrpcOptions;
+export class GrpcFastPath implements RpcCalls {
+  readonly #options: GrpcFastPathOptions;
   readonly #methods = new Map<string, UnaryMethod>();
   readonly #streams = new Map<string, OpenStream>();
   readonly #windows = new WeakMap<object, ReplyWindow>();
 
-  constructor(options: PlainGrpcOptions) {
+  constructor(options: GrpcFastPathOptions) {
     this.#options = options;
   }
 
@@ -149,7 +149,7 @@ export class PlainGrpc implements RpcCalls {
     // A signed token seen for the first time is verified asynchronously, so that call falls back to
     // Connect. The result is cached for later calls.
     if (permit instanceof Promise || !this.#take(stream, headers, permit)) return false;
-    this.#options.strangerCalls.addIfStranger(stream, permit);
+    this.#options.ungrantedCalls.addIfStranger(stream, permit);
     return true;
   }
 
@@ -180,7 +180,7 @@ export class PlainGrpc implements RpcCalls {
     const refusal = failure && toConnectError(failure, 0);
     if (refusal !== undefined) reportRefusal(this.#options.spans, call, refusal);
     // A short body is awaited even if the call is refused, which saves resetting the stream.
-    const bytesMax = refusal === undefined ? requestBytesMax(path, this.#options.readMaxBytes) : STRANGER_BYTES_MAX;
+    const bytesMax = refusal === undefined ? requestBytesMax(path, this.#options.readMaxBytes) : UNGRANTED_BYTES_MAX;
     readMessage(stream, bytesMax, this.#options.partialRequests, onClose, (message, error) => {
       if (refusal !== undefined) fail(stream, refusal);
       else if (message === undefined)
@@ -195,7 +195,7 @@ export class PlainGrpc implements RpcCalls {
     method: UnaryMethod,
     message: Uint8Array,
     context: RpcCall,
-    holding: Holding,
+    holding: ConnectionCharges,
   ): Promise<void> {
     try {
       let reply: Uint8Array | undefined = await this.#answer(method, message, context);

@@ -5,7 +5,7 @@ import { uploadsOf } from '../port/upload-pings.js';
 import { toConnectError } from '../rpc/connect-error.js';
 import type { PartialRequest, PartialRequests } from '../rpc/partial-requests.js';
 import { rejected } from '../../base/errors/failure.js';
-import type { Holding } from '../../coordination/client-limits/connection-charges.js';
+import type { ConnectionCharges } from '../../coordination/client-limits/connection-charges.js';
 import { tooLarge } from '../rpc/request-limits.js';
 import type { EncodedBatch } from '../../coordination/watch/shared-events.js';
 import { batchFrameHead } from '../rpc/event-frames.js';
@@ -22,7 +22,7 @@ export class GrpcStream implements RpcStream {
    */
   readonly detectsClientGone = false;
   readonly #stream: ServerHttp2Stream;
-  readonly #holding: Holding;
+  readonly #holding: ConnectionCharges;
   readonly #readMaxBytes: number;
   readonly #partialRequests: PartialRequests;
   #partialRequest: PartialRequest | undefined;
@@ -33,7 +33,7 @@ export class GrpcStream implements RpcStream {
   constructor(
     stream: ServerHttp2Stream,
     options: { readonly readMaxBytes: number; readonly partialRequests: PartialRequests },
-    holding: Holding,
+    holding: ConnectionCharges,
   ) {
     this.#holding = holding;
     this.#stream = stream;

@@ -9,7 +9,7 @@ import type { HttpRequest, HttpResponse } from './http-types.js';
 import { discardRest, endWithAnswer } from './request-body.js';
 import { targetOf } from './request-target.js';
 import { createRpcHandler, type RpcHandlerOptions } from './rpc-handler.js';
-import type { StrangerCalls } from '../rpc/ungranted-calls.js';
+import type { UngrantedCalls } from '../rpc/ungranted-calls.js';
 
 /** A plain HTTP endpoint on the client port, such as `/metrics`. */
 export interface HttpRoute {
@@ -27,7 +27,7 @@ export interface HttpHandlerOptions
     Pick<RpcHandlerOptions, 'routes' | 'spans' | 'logger' | 'partialRequests' | 'expandedBytesMax'>,
     BrowserGuardOptions {
   readonly accessControl: AccessControl;
-  readonly strangerCalls: StrangerCalls;
+  readonly ungrantedCalls: UngrantedCalls;
   readonly valueBytesMax: number;
   /** Size limit of one request message, in bytes. */
   readonly readMaxBytes: number;
@@ -67,7 +67,7 @@ export function createHttpHandler(options: HttpHandlerOptions): (request: HttpRe
   });
   const guard = new BrowserGuard(options);
   const serve = (path: string, request: HttpRequest, response: HttpResponse, permit: Permit | undefined): void => {
-    if (!options.strangerCalls.addIfStranger(response, permit)) return;
+    if (!options.ungrantedCalls.addIfStranger(response, permit)) return;
     if (rpc.has(path)) return rpc.serve(path, request, response, permit);
     const route = options.httpRoutes.find((candidate) => candidate.path === path);
     if (route === undefined) return notFound(path, request, response);
@@ -83,11 +83,11 @@ export function createHttpHandler(options: HttpHandlerOptions): (request: HttpRe
     const { path } = target;
     if (isConsolePath(path) && (request.method === 'GET' || request.method === 'HEAD')) {
       // The console's files hold no data, so they need no credentials.
-      const isAdmitted = options.strangerCalls.add(response) && guard.handleFile(response, target) === 'pass';
+      const isAdmitted = options.ungrantedCalls.add(response) && guard.handleFile(response, target) === 'pass';
       return isAdmitted ? options.serveConsole(path, request, response) : undefined;
     }
     if (guard.handle(request, response, target, rpc.has(path)) === 'done')
-      return void options.strangerCalls.add(response);
+      return void options.ungrantedCalls.add(response);
     const { accessControl } = options;
     if (!accessControl.isActive) return serve(path, request, response, undefined);
     // Responses depend on the caller's grants, so no HTTP cache may serve them to another caller.

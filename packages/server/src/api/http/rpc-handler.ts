@@ -12,7 +12,7 @@ import { parseTimeout as parseConnectTimeout } from '@connectrpc/connect/protoco
 import { parseTimeout as parseGrpcTimeout } from '@connectrpc/connect/protocol-grpc';
 import { TIMER_MS_MAX } from '@zkl/wire';
 import type { Permit } from '../../security/auth/permit.js';
-import type { Holding } from '../../coordination/client-limits/connection-charges.js';
+import type { ConnectionCharges } from '../../coordination/client-limits/connection-charges.js';
 import { chargeCall, CONNECT_CALL_BYTES } from '../rpc/call-charges.js';
 import { toConnectError } from '../rpc/connect-error.js';
 import { ENCODED_RESPONSES, EncodedResponses } from '../rpc/encoded-responses.js';
@@ -120,7 +120,7 @@ async function serve(
   partialRequests: PartialRequests,
   permit: Permit | undefined,
   rules: BodyRules,
-  holding: Holding,
+  holding: ConnectionCharges,
   encoded: EncodedResponses | undefined,
 ): Promise<void> {
   // HTTP/1.0 allows a request without `Host`, but Connect needs one to build a URL. No service uses
@@ -152,7 +152,7 @@ async function serve(
 }
 
 /** Charges each chunk until the connection takes the next, twice: Connect keeps its source too. */
-async function* whileUnsent(body: AsyncIterable<Uint8Array>, holding: Holding): AsyncGenerator<Uint8Array> {
+async function* whileUnsent(body: AsyncIterable<Uint8Array>, holding: ConnectionCharges): AsyncGenerator<Uint8Array> {
   for await (const chunk of body) {
     holding.add('bufferedBytes', 2 * chunk.byteLength);
     yield chunk;

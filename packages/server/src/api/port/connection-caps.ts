@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import { reserveOf } from '@zkl/wire';
-import { Holding, HOLDING, type HeldSocket } from '../../coordination/client-limits/connection-charges.js';
+import { ConnectionCharges, CHARGES, type ChargedSocket } from '../../coordination/client-limits/connection-charges.js';
 import type { Owners } from '../../coordination/client-limits/owners.js';
 import type { ResolvedPortLimits } from '../../options/port-limits.js';
 import type { DescriptorReserve } from './descriptor-reserve.js';
@@ -62,7 +62,7 @@ export class ConnectionCaps {
    * @param memory - What the server's memory allows, whatever the limits.
    */
   admitClient(
-    socket: Socket & HeldSocket,
+    socket: Socket & ChargedSocket,
     memory: Capacity,
   ): 'too-many-connections' | 'too-many-from-address' | 'too-many-open-files' | undefined {
     const { connectionsMax, connectionsPerAddressMax } = this.#limits;
@@ -79,7 +79,7 @@ export class ConnectionCaps {
       owner.refuse('connections', undefined, this.#descriptors.limitName);
       return 'too-many-open-files';
     }
-    const holding = (socket[HOLDING] = new Holding(owner, () => socket.destroy()));
+    const holding = (socket[CHARGES] = new ConnectionCharges(owner, () => socket.destroy()));
     holding.isInReserve = isInReserve || use === 'smallOwner';
     if (use === 'smallOwner') holding.reservedLimitName = this.#descriptors.limitName;
     holding.add('connections', 1);

@@ -2,7 +2,7 @@ import { constants, type Http2Session, type ServerHttp2Session, type ServerHttp2
 import { ControlFrames, ResetBucket } from './flood-limits.js';
 import { UnreadChunks } from './unread-chunks.js';
 import { UPLOAD_PING_MS, UploadPings } from './upload-pings.js';
-import { HOLDING, type HeldSocket } from '../../coordination/client-limits/connection-charges.js';
+import { CHARGES, type ChargedSocket } from '../../coordination/client-limits/connection-charges.js';
 import type { ResolvedPortLimits } from '../../options/port-limits.js';
 
 /** Sizes of the HTTP/2 frames that acknowledge a PING and a SETTINGS frame. */
@@ -158,7 +158,7 @@ function bytesWritten(session: ServerHttp2Session): number {
 
 function endFlood(session: Http2Session, reason: string): void {
   if (session.destroyed) return;
-  (session.socket as HeldSocket)[HOLDING]?.owner.reportFlood(reason);
+  (session.socket as ChargedSocket)[CHARGES]?.owner.reportFlood(reason);
   end(session, constants.NGHTTP2_ENHANCE_YOUR_CALM, reason);
 }
 

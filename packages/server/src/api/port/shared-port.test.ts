@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { listenOnePort } from './shared-port.js';
+import { listenSharedPort } from './shared-port.js';
 import { PortError } from '../../base/errors/port-error.js';
 import { PEER_MAGIC } from '../../peer/frames/peer-magic.js';
 import { closeAll, dial, get1, get2, open, session, until } from '../../testing/test-port.js';
@@ -207,7 +207,7 @@ describe('caps', () => {
 describe('opening and closing', () => {
   it('says that the port is in use', async () => {
     const { port } = await open();
-    const second = listenOnePort({
+    const second = listenSharedPort({
       host: '127.0.0.1',
       port: port.address.port,
       limits: {},
@@ -219,10 +219,10 @@ describe('opening and closing', () => {
 
   it('says that the address is none of this machine', async () => {
     const options = { port: 0, limits: {}, onHttp: () => undefined, onPeer: () => undefined };
-    await expect(listenOnePort({ host: '192.0.2.1', ...options })).rejects.toMatchObject({
+    await expect(listenSharedPort({ host: '192.0.2.1', ...options })).rejects.toMatchObject({
       code: 'ADDRESS_NOT_AVAILABLE',
     });
-    await expect(listenOnePort({ host: 'no-such-host.invalid', ...options })).rejects.toBeInstanceOf(PortError);
+    await expect(listenSharedPort({ host: 'no-such-host.invalid', ...options })).rejects.toBeInstanceOf(PortError);
   });
 
   it('lets requests under way finish, and takes no new ones', async () => {

@@ -18,7 +18,7 @@ import { createHttp1, createHttp2 } from './http-servers.js';
 import { oneAtATime } from './pipelining.js';
 import { inHttp1, NO_TLS, PEER_TLS_NEEDED, TLS_NEEDED, type Rejection } from './http-rejection.js';
 import { silentLogger } from '../../base/logging/logger.js';
-import { HOLDING, type HeldSocket } from '../../coordination/client-limits/connection-charges.js';
+import { CHARGES, type ChargedSocket } from '../../coordination/client-limits/connection-charges.js';
 import { Owners } from '../../coordination/client-limits/owners.js';
 import { portErrorOf } from '../../base/errors/port-error.js';
 import { PORT_LIMITS, resolvePortLimits, type PortLimits, type ResolvedPortLimits } from '../../options/port-limits.js';
@@ -38,8 +38,8 @@ export type ConnectionRefusal =
   | 'tls-needed'
   | 'tls-failed';
 
-/** Options of `listenOnePort`. */
-export interface OnePortOptions {
+/** Options of `listenSharedPort`. */
+export interface SharedPortOptions {
   /** The host name or IP address to listen on. */
   readonly host: string;
   /** The TCP port. With 0 the operating system chooses a free one. */
@@ -95,7 +95,7 @@ export interface OtherListener {
 }
 
 /** A listening port. */
-export interface OnePort {
+export interface SharedPort {
   /** The bound address, with the actual port if port 0 was requested. */
   readonly address: { readonly host: string; readonly port: number };
   /** Number of open connections of all protocols. */
@@ -127,7 +127,7 @@ export interface OnePort {
  *
  * Rejects with a `PortError`, or with an `OptionRangeError` if a limit is out of range.
  */
-export async function listenOnePort(options: OnePortOptions): Promise<OnePort> {
+export async function listenSharedPort(options: SharedPortOptions): Promise<SharedPort> {
   const port = new ListeningPort(options, resolvePortLimits(options.limits));
   await port.listen();
   return port;
@@ -140,8 +140,8 @@ type StreamListener = (
   ...rest: unknown[]
 ) => void;
 
-class ListeningPort implements OnePort {
-  readonly #options: OnePortOptions;
+class ListeningPort implements SharedPort {
+  readonly #options: SharedPortOptions;
   readonly #limits: ResolvedPortLimits;
   readonly #caps: ConnectionCaps;
   readonly #descriptors = new DescriptorReserve(EVICTABLE_MAX);
@@ -166,7 +166,7 @@ class ListeningPort implements OnePort {
   #other: OtherListener | undefined;
   #closed: Promise<void> | undefined;
 
-  constructor(options: OnePortOptions, limits: ResolvedPortLimits) {
+  constructor(options: SharedPortOptions, limits: ResolvedPortLimits) {
     this.#options = options;
     this.#limits = limits;
     this.#caps = new ConnectionCaps(
@@ -353,7 +353,7 @@ class ListeningPort implements OnePort {
       this.#sniffing.delete(raw);
       if (secure === undefined) return this.#options.onRefused?.('tls-failed', raw.remoteAddress ?? '');
       if (spokenBy === 'client') sliceSocket(secure);
-      (secure as HeldSocket)[HOLDING] = (raw as HeldSocket)[HOLDING];
+      (secure as ChargedSocket)[CHARGES] = (raw as ChargedSocket)[CHARGES];
       this.#rawSockets.set(secure, raw);
       this.#sniff(secure, raw, (protocol, head) => {
         // Otherwise a client could use the connection slots reserved for servers by starting TLS as
@@ -391,13 +391,13 @@ class ListeningPort implements OnePort {
     socket.resume();
   }
 
-  #acceptHttp2(socket: Socket & HeldSocket, head: Buffer): void {
+  #acceptHttp2(socket: Socket & ChargedSocket, head: Buffer): void {
     socket.unshift(head);
     // node:http creates sockets with `allowHalfOpen` and closes them itself, but node:http2 does
     // not. The connection and its streams would stay open after the client's process has died.
     socket.allowHalfOpen = false;
     // node:http2 wraps a socket that is not a real one, such as those of in-memory clusters.
-    this.#http2.once('session', (session) => ((session.socket as HeldSocket)[HOLDING] = socket[HOLDING]));
+    this.#http2.once('session', (session) => ((session.socket as ChargedSocket)[CHARGES] = socket[CHARGES]));
     this.#http2.emit('connection', socket);
   }
 

@@ -1,5 +1,5 @@
 import type { Failure } from '../../base/errors/failure.js';
-import { Holding, HOLDING, type HeldSocket } from '../../coordination/client-limits/connection-charges.js';
+import { ConnectionCharges, CHARGES, type ChargedSocket } from '../../coordination/client-limits/connection-charges.js';
 import type { Permit } from '../../security/auth/permit.js';
 
 /** The heap that a call takes, as measured, without and with the Connect library. */
@@ -14,7 +14,7 @@ export interface HttpCall {
 
 /** An HTTP call's charges, and the failure to answer it with if a limit refuses it. */
 export interface ChargedCall {
-  readonly holding: Holding;
+  readonly holding: ConnectionCharges;
   readonly failure: Failure | undefined;
 }
 
@@ -24,15 +24,15 @@ export interface ChargedCall {
  */
 export function chargeCall(
   call: HttpCall,
-  socket: HeldSocket,
+  socket: ChargedSocket,
   permit: Permit | undefined,
   { bytes, isStream }: { readonly bytes: number; readonly isStream: boolean },
 ): ChargedCall {
-  const connection = socket[HOLDING]!;
+  const connection = socket[CHARGES]!;
   const unidentified = connection.identify(permit);
   const owner = permit === undefined ? connection.owner : connection.owner.table.of(permit);
   // Closing is deferred, because nghttp2 may be parsing the call's input.
-  const holding = new Holding(owner, () => setImmediate(() => call.destroy()));
+  const holding = new ConnectionCharges(owner, () => setImmediate(() => call.destroy()));
   call.on('close', () => {
     holding.end();
     if (unidentified !== undefined) setImmediate(() => connection.evict());

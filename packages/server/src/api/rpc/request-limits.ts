@@ -12,7 +12,7 @@ import { needsGrant } from '../../security/auth/required-rights.js';
 import { toConnectError } from './connect-error.js';
 
 /** Size limit of a message from a caller that may have no grant. The longest bearer token fits. */
-export const STRANGER_BYTES_MAX = 16 * 1024;
+export const UNGRANTED_BYTES_MAX = 16 * 1024;
 
 /** An Acquire stays in memory while it waits. The longest path and data fit. */
 const ACQUIRE_BYTES_MAX = 32 * 1024;
@@ -32,7 +32,7 @@ export const BINARY_OPTIONS = { readUnknownFields: false };
  */
 export function requestBytesMax(path: string, readMaxBytes: number): number {
   if (path === '/zkl.v1.LockService/Acquire') return Math.min(readMaxBytes, ACQUIRE_BYTES_MAX);
-  return needsGrant(path) && !path.startsWith('/grpc.reflection.') ? readMaxBytes : STRANGER_BYTES_MAX;
+  return needsGrant(path) && !path.startsWith('/grpc.reflection.') ? readMaxBytes : UNGRANTED_BYTES_MAX;
 }
 
 /** The error for a message that exceeds its size limit. */

@@ -1,11 +1,11 @@
 import type { IncomingHttpHeaders } from 'node:http2';
 import { createContextKey, type HandlerContext } from '@connectrpc/connect';
-import type { Holding } from '../../coordination/client-limits/connection-charges.js';
+import type { ConnectionCharges } from '../../coordination/client-limits/connection-charges.js';
 import type { Permit } from '../../security/auth/permit.js';
 
 /** The key under which Connect's handler context stores the caller's permit. */
 export const PERMIT = createContextKey<Permit | undefined>(undefined);
-export const CALL_HOLDING = createContextKey<Holding | undefined>(undefined);
+export const CALL_HOLDING = createContextKey<ConnectionCharges | undefined>(undefined);
 export const REMOTE_ADDRESS = createContextKey<string | undefined>(undefined);
 /** Set for a unary Connect call in JSON. If a service sets `body`, that is the response. */
 export const JSON_RESPONSE = createContextKey<{ body?: Uint8Array } | undefined>(undefined);

@@ -2,13 +2,13 @@ import { PassThrough } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import type { Permit } from '../../security/auth/permit.js';
-import { StrangerCalls } from './ungranted-calls.js';
+import { UngrantedCalls } from './ungranted-calls.js';
 
 const permitOf = (isEnforced: boolean, hasGrant: boolean) =>
   ({ isEnforced, identity: { caller: { meets: () => hasGrant } } }) as unknown as Permit;
 
 async function destroyedOf(count: number, permit: Permit | undefined): Promise<number[]> {
-  const strangers = new StrangerCalls();
+  const strangers = new UngrantedCalls();
   const calls = Array.from({ length: count }, () => new PassThrough());
   for (const call of calls) strangers.addIfStranger(call, permit);
   await setImmediate();

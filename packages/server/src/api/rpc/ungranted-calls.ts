@@ -9,7 +9,7 @@ const CALLS_MAX = 1_024;
  * watching the server's health, or by not finishing the request or not reading the response, and
  * one HTTP/2 connection carries a thousand. The oldest call is reset, so probes still get through.
  */
-export class StrangerCalls {
+export class UngrantedCalls {
   readonly #running = new Set<HttpCall>();
   /** Calls to reset after the current I/O events, because nghttp2 may be parsing their input. */
   readonly #evicted: HttpCall[] = [];

@@ -3,7 +3,7 @@ import type { ChangeTail, OrderingBarriers, ReadSteps } from '@zkl/state-machine
 import { encodeCommand, type Acl, type AuthId, type Result, type SingleReply } from '@zkl/wire';
 import type { ConnectRequest, Link, LinkEvents, LinkQuery } from '@zkl/zookeeper';
 import { rejected, type Failure } from '../../base/errors/failure.js';
-import type { Holding } from '../../coordination/client-limits/connection-charges.js';
+import type { ConnectionCharges } from '../../coordination/client-limits/connection-charges.js';
 import type { Client, Owner } from '../../coordination/client-limits/owners.js';
 import { answerCount, answerOne } from '../../coordination/request/answer-query.js';
 import { WriteCompletion } from '../../coordination/request/write-completion.js';
@@ -57,14 +57,14 @@ export class ZooKeeperLink implements Link {
   readonly #dependencies: LinkDependencies;
   readonly #permit: Permit | undefined;
   readonly #events: LinkEvents;
-  readonly #holding: Holding;
+  readonly #holding: ConnectionCharges;
 
   constructor(
     dependencies: LinkDependencies,
     permit: Permit | undefined,
     authIds: AuthId[],
     events: LinkEvents,
-    holding: Holding,
+    holding: ConnectionCharges,
   ) {
     this.socketAuthIds = authIds;
     this.protects = dependencies.protects;

@@ -9,7 +9,7 @@ import type * as ZooKeeper from '@zkl/zookeeper';
 import { rejected, shownPath, type Failure } from '../../base/errors/failure.js';
 import type { Logger } from '../../base/logging/logger.js';
 import type { Coordination } from '../../coordination/coordination.js';
-import { HOLDING, type HeldSocket } from '../../coordination/client-limits/connection-charges.js';
+import { CHARGES, type ChargedSocket } from '../../coordination/client-limits/connection-charges.js';
 import { submitWrite } from '../../coordination/request/write-path.js';
 import { SessionStream } from '../../coordination/stream/session-stream.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
@@ -122,7 +122,7 @@ export class ZooKeeperPort {
           accessControl.ofConnection(socket, true),
           authIds,
           events,
-          (socket as HeldSocket)[HOLDING]!,
+          (socket as ChargedSocket)[CHARGES]!,
         );
       },
     };

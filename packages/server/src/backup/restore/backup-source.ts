@@ -35,12 +35,12 @@ export async function readBackupSource(kind: 'backup' | 'followFolder', path: st
  * are unlikely to be the ones to restore. Also throws if a file that may be newer is unreadable.
  */
 export async function newestBackupIn(
-  folder: string,
+  directory: string,
   clusterId: string,
 ): Promise<{ readonly file: string; readonly warnings: readonly string[] }> {
   const all: { readonly file: string; readonly head: BackupHead }[] = [];
   const unread = new Map<string, BackupError>();
-  for (const file of await backupsIn(folder)) {
+  for (const file of await backupsIn(directory)) {
     try {
       all.push({ file, head: await readBackupHead(file) });
     } catch (error) {
@@ -57,7 +57,7 @@ export async function newestBackupIn(
     throw new BackupError(code, `${message}. It may be the newest backup: name the file to restore`);
   });
   if (newest === undefined) {
-    throw new ServerError('CONFIGURATION', `${folder} contains neither backups (*.zklb) nor the data of a server`);
+    throw new ServerError('CONFIGURATION', `${directory} contains neither backups (*.zklb) nor the data of a server`);
   }
   const { history, parentHistory, zxid } = newest.head;
   const rival = older.find(
@@ -87,9 +87,9 @@ function isNamedAsOlder(file: string, other: string): boolean {
  * Returns the highest epoch among this cluster's backups in the directory. Newer backups reveal
  * restores that happened since, and therefore fencing tokens that were already issued.
  */
-async function latestEpochIn(folder: string, clusterId: string): Promise<number> {
+async function latestEpochIn(directory: string, clusterId: string): Promise<number> {
   let epoch = 0;
-  for (const file of await backupsIn(folder).catch(() => [])) {
+  for (const file of await backupsIn(directory).catch(() => [])) {
     const head = await readBackupHead(file).catch(() => undefined);
     if (head?.clusterId === clusterId) epoch = Math.max(epoch, head.zxid.epoch);
   }

@@ -19,35 +19,35 @@ import { oldMembersOf, type Source } from './source.js';
  * @param configured - The limits for replaying a log of feature level 0, unless the directory has
  *   recorded its own.
  */
-export async function readFolderSource(path: string, configured: ClusterLimits, until?: Until): Promise<Source> {
+export async function readDataDirectorySource(path: string, configured: ClusterLimits, until?: Until): Promise<Source> {
   return sourceOf(path, await readStoppedFolder(path), configured, until);
 }
 
 /** The limits for replaying the log of a data directory. */
-export function replayLimitsOf(folder: StoppedFolder, configured: ClusterLimits): ClusterLimits {
-  const { valueBytesMax, sessionsMax } = limitsOf(folder.notes.get('limits')) ?? configured;
+export function replayLimitsOf(directory: StoppedFolder, configured: ClusterLimits): ClusterLimits {
+  const { valueBytesMax, sessionsMax } = limitsOf(directory.notes.get('limits')) ?? configured;
   return { valueBytesMax, sessionsMax };
 }
 
-/** Like `readFolderSource`, for a directory that is scanned already. */
+/** Like `readDataDirectorySource`, for a directory that is scanned already. */
 export async function sourceOf(
   path: string,
-  folder: StoppedFolder,
+  directory: StoppedFolder,
   configured: ClusterLimits,
   until: Until | undefined,
 ): Promise<Source> {
-  const limits = replayLimitsOf(folder, configured);
+  const limits = replayLimitsOf(directory, configured);
   const asked = until !== undefined && 'zxid' in until ? until.zxid : undefined;
   const search =
-    until !== undefined && 'timeMs' in until ? await searchFolder(folder, limits, until.timeMs) : undefined;
+    until !== undefined && 'timeMs' in until ? await searchDataDirectory(directory, limits, until.timeMs) : undefined;
   const found = search?.resolve();
-  if (search !== undefined && found === undefined) throw nothingIn(path, folder, until);
+  if (search !== undefined && found === undefined) throw nothingIn(path, directory, until);
   const last = asked ?? found?.zxid;
-  const state = await firstState(folder, limits, last);
-  const isCut = state !== undefined && (await replay(folder, state, last));
-  if (state === undefined || sameZxid(state.appliedZxid, ZXID_ZERO)) throw nothingIn(path, folder, until);
+  const state = await firstState(directory, limits, last);
+  const isCut = state !== undefined && (await replay(directory, state, last));
+  if (state === undefined || sameZxid(state.appliedZxid, ZXID_ZERO)) throw nothingIn(path, directory, until);
   const end = formatZxid(state.appliedZxid);
-  const damage = folder.damage.join('; ');
+  const damage = directory.damage.join('; ');
   if (damage !== '' && (asked === undefined || !sameZxid(asked, state.appliedZxid))) {
     throw new ServerError(
       'DAMAGE',
@@ -61,22 +61,24 @@ export async function sourceOf(
     kind: 'dataFolder',
     path,
     state,
-    clusterId: folder.identity?.clusterId,
-    history: knownHistory(folder, state),
-    committedZxid: minZxid(folder.committedZxid, state.appliedZxid),
+    clusterId: directory.identity?.clusterId,
+    history: knownHistory(directory, state),
+    committedZxid: minZxid(directory.committedZxid, state.appliedZxid),
     isUntilIdle: until !== undefined && !isCut && damage === '',
-    epochMax: folder.epochMax,
-    ...oldMembersOf(folder.memberLists.map(({ list }) => list)),
-    ...(folder.memberLists.length === 0 && { memberIds: folder.notes.get('members')?.split(',').map(Number) ?? [] }),
+    epochMax: directory.epochMax,
+    ...oldMembersOf(directory.memberLists.map(({ list }) => list)),
+    ...(directory.memberLists.length === 0 && {
+      memberIds: directory.notes.get('members')?.split(',').map(Number) ?? [],
+    }),
     maxSessionTimeoutMs: 0,
-    warnings: [...(found?.warnings ?? []), ...warningsAbout(path, folder)],
+    warnings: [...(found?.warnings ?? []), ...warningsAbout(path, directory)],
   };
 }
 
 /** Why the directory may lack acknowledged writes. */
-export function warningsAbout(path: string, folder: StoppedFolder): string[] {
-  const damage = folder.damage.length === 0 ? [] : [`${path} is damaged: ${folder.damage.join('; ')}`];
-  return [...damage, ...missingWritesWarnings(path, folder)];
+export function warningsAbout(path: string, directory: StoppedFolder): string[] {
+  const damage = directory.damage.length === 0 ? [] : [`${path} is damaged: ${directory.damage.join('; ')}`];
+  return [...damage, ...missingWritesWarnings(path, directory)];
 }
 
 /** Warns if the cluster may have acknowledged writes without this directory. */
@@ -105,7 +107,7 @@ export function usableSnapshots({ snapshots, firstZxid }: StoppedFolder): Snapsh
 }
 
 /** Loads a snapshot, or without one returns the empty state. */
-export async function stateOf(
+export async function loadState(
   snapshot: Snapshot | undefined,
   limits: ClusterLimits,
   history?: ChangeHistory,
@@ -117,15 +119,19 @@ export async function stateOf(
 }
 
 /** Searches all states that the directory can restore for a time. */
-export async function searchFolder(folder: StoppedFolder, limits: ClusterLimits, timeMs: number): Promise<TimeSearch> {
+export async function searchDataDirectory(
+  directory: StoppedFolder,
+  limits: ClusterLimits,
+  timeMs: number,
+): Promise<TimeSearch> {
   const search = new TimeSearch(timeMs);
   const addBlocks = async (after: Zxid): Promise<void> => {
-    for await (const block of folder.blocksAfter(after)) search.addBlock(block);
+    for await (const block of directory.blocksAfter(after)) search.addBlock(block);
   };
-  if (sameZxid(folder.firstZxid, ZXID_ZERO)) await addBlocks(ZXID_ZERO);
-  for (const snapshot of usableSnapshots(folder).reverse()) {
+  if (sameZxid(directory.firstZxid, ZXID_ZERO)) await addBlocks(ZXID_ZERO);
+  for (const snapshot of usableSnapshots(directory).reverse()) {
     if (search.hasReached(snapshot.zxid)) continue;
-    search.add(momentOf(await stateOf(snapshot, limits)));
+    search.add(momentOf(await loadState(snapshot, limits)));
     await addBlocks(snapshot.zxid);
   }
   return search;
@@ -136,17 +142,17 @@ export async function searchFolder(folder: StoppedFolder, limits: ClusterLimits,
  * log is complete. Undefined if neither is usable.
  */
 async function firstState(
-  folder: StoppedFolder,
+  directory: StoppedFolder,
   limits: ClusterLimits,
   until: Zxid | undefined,
 ): Promise<ZnodeStateMachine | undefined> {
-  const snapshot = usableSnapshots(folder).find(({ zxid }) => until === undefined || compareZxid(zxid, until) <= 0);
-  return snapshot !== undefined || sameZxid(folder.firstZxid, ZXID_ZERO) ? stateOf(snapshot, limits) : undefined;
+  const snapshot = usableSnapshots(directory).find(({ zxid }) => until === undefined || compareZxid(zxid, until) <= 0);
+  return snapshot !== undefined || sameZxid(directory.firstZxid, ZXID_ZERO) ? loadState(snapshot, limits) : undefined;
 }
 
 /** Applies the log up to `until`. Resolves with true if later writes were skipped. */
-async function replay(folder: StoppedFolder, state: ZnodeStateMachine, until: Zxid | undefined): Promise<boolean> {
-  for await (const block of folder.blocksAfter(state.appliedZxid)) {
+async function replay(directory: StoppedFolder, state: ZnodeStateMachine, until: Zxid | undefined): Promise<boolean> {
+  for await (const block of directory.blocksAfter(state.appliedZxid)) {
     const count = writesWanted(block, until);
     if (count > 0) state.apply({ ...block, count }, false);
     if (count < block.count) return true;

@@ -14,7 +14,7 @@ import { isFollowFolder, type Until } from '../index.js';
 import { ServerError } from '../../base/errors/server-error.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 import { newestBackupIn, readBackupSource } from './backup-source.js';
-import { readFolderSource } from './data-directory-source.js';
+import { readDataDirectorySource } from './data-directory-source.js';
 import type { Source } from './source.js';
 
 /** A restore source that has been located but not read yet. */
@@ -34,7 +34,7 @@ export async function findSource(from: string, options: ServerOptions, until?: U
   if (!found.isDirectory()) return { read: () => readBackupSource('backup', path, until) };
   const names = await readdir(path);
   if (isDataFolder(names)) {
-    const read = (): Promise<Source> => readFolderSource(path, options.limits, until);
+    const read = (): Promise<Source> => readDataDirectorySource(path, options.limits, until);
     const target = await stat(options.dataFolder, { bigint: true }).catch(() => undefined);
     if (target?.dev === found.dev && target.ino === found.ino) return { read };
     refuseUnfinishedRestore(path, names);

@@ -1,4 +1,4 @@
-import { clockProblem, readMoment } from '../../base/command-line/parse-zxid-or-time.js';
+import { clockProblem, parseZxidOrTime } from '../../base/command-line/parse-zxid-or-time.js';
 import type { Until } from '../restore-point.js';
 import { ServerError } from '../../base/errors/server-error.js';
 import { zxidFromBigint } from '../../base/zxid-codec.js';
@@ -12,7 +12,7 @@ import { zxidFromBigint } from '../../base/zxid-codec.js';
 export function parseUntil(given: string | Date | bigint, nowMs: number): Until {
   const refused = (problem: string): ServerError =>
     new ServerError('CONFIGURATION', `--until ${given instanceof Date ? given.toJSON() : String(given)}: ${problem}`);
-  const read = readMoment(given, nowMs);
+  const read = parseZxidOrTime(given, nowMs);
   if ('problem' in read) throw refused(read.problem);
   if ('timeMs' in read) return read;
   if (read.mayBeClock) throw refused(clockProblem(read.zxid));

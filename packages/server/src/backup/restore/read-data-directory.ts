@@ -11,9 +11,9 @@ import { momentOf, type Until } from '../restore-point.js';
 import { ServerError } from '../../base/errors/server-error.js';
 import {
   replayLimitsOf,
-  searchFolder,
+  searchDataDirectory,
   sourceOf,
-  stateOf,
+  loadState,
   usableSnapshots,
   warningsAbout,
 } from './data-directory-source.js';
@@ -26,8 +26,8 @@ export async function isDataDirectory(path: string): Promise<boolean> {
 
 /** Like `loadBackup`. It reaches as far back as the snapshots and the log. @throws BackupError */
 export function loadDataDirectory(path: string, until: Until | undefined): Promise<Loaded> {
-  return withFolder(path, async (folder) => {
-    const source = await sourceOf(path, folder, DEFAULT_LIMITS, until);
+  return withFolder(path, async (directory) => {
+    const source = await sourceOf(path, directory, DEFAULT_LIMITS, until);
     const { state, history, isUntilIdle, committedZxid } = source;
     const unsure = `${path} does not show that the writes after ${formatZxid(committedZxid)} were committed. After a change of the leader, the cluster may have discarded them.`;
     const warnings = [...source.warnings, ...(sameZxid(committedZxid, state.appliedZxid) ? [] : [unsure])];
@@ -41,18 +41,23 @@ export function replayDataDirectory(
   since: Until | undefined,
   visitor: ChangeVisitor,
 ): ReturnType<typeof replayChanges> {
-  return withFolder(path, async (folder) => {
-    const limits = replayLimitsOf(folder, DEFAULT_LIMITS);
-    const start = since && ('zxid' in since ? since : (await searchFolder(folder, limits, since.timeMs)).earliest);
+  return withFolder(path, async (directory) => {
+    const limits = replayLimitsOf(directory, DEFAULT_LIMITS);
+    const start =
+      since && ('zxid' in since ? since : (await searchDataDirectory(directory, limits, since.timeMs)).earliest);
     const after = start?.zxid ?? ZXID_ZERO;
-    const snapshots = usableSnapshots(folder);
-    const oldest = sameZxid(folder.firstZxid, ZXID_ZERO) ? undefined : snapshots.at(-1);
+    const snapshots = usableSnapshots(directory);
+    const oldest = sameZxid(directory.firstZxid, ZXID_ZERO) ? undefined : snapshots.at(-1);
     const history = new ChangeHistory({ changesMax: BLOCK_CHANGES_MAX, bytesMax: BLOCK_BYTES_MAX });
-    const state = await stateOf(snapshots.find(({ zxid }) => compareZxid(zxid, after) <= 0) ?? oldest, limits, history);
+    const state = await loadState(
+      snapshots.find(({ zxid }) => compareZxid(zxid, after) <= 0) ?? oldest,
+      limits,
+      history,
+    );
     const from = momentOf(state);
     const view = new ChangeView();
     visitor.onState(state);
-    for await (const block of folder.blocksAfter(from.zxid)) {
+    for await (const block of directory.blocksAfter(from.zxid)) {
       const before = momentOf(state);
       state.apply(block, false);
       let position = history.positionAfter(before.zxid);
@@ -66,11 +71,11 @@ export function replayDataDirectory(
         (onEarlier ?? visitor.onChange)(view, state.lastWriteMs);
       }
     }
-    return { from, to: momentOf(state), warnings: warningsAbout(path, folder) };
+    return { from, to: momentOf(state), warnings: warningsAbout(path, directory) };
   });
 }
 
-async function withFolder<T>(path: string, read: (folder: StoppedFolder) => Promise<T>): Promise<T> {
+async function withFolder<T>(path: string, read: (directory: StoppedFolder) => Promise<T>): Promise<T> {
   try {
     return await read(await readStoppedFolder(path));
   } catch (error) {

@@ -44,8 +44,8 @@ export async function explainOtherServer(error: unknown, options: ServerOptions)
 }
 
 async function membersAdvice({ serverId, ownAddress, dataFolder }: ServerOptions): Promise<string> {
-  const folder = await readStoppedFolder(dataFolder).catch(() => undefined);
-  const id = folder?.identity?.serverId ?? (serverId || 1);
+  const directory = await readStoppedFolder(dataFolder).catch(() => undefined);
+  const id = directory?.identity?.serverId ?? (serverId || 1);
   return (
     `add --server-id ${id} --members ${id}=${formatAddress(ownAddress)}. ` +
     'Append the other servers to --members, or let them join after the restore'
@@ -143,14 +143,14 @@ function hasJobs({ state }: Source): boolean {
  * Warns if root restores into another user's directory, or creates the data directory in one. This
  * is not an error, because a server in a container may run as root on such a volume.
  */
-export async function ownerWarnings(folder: string): Promise<string[]> {
+export async function ownerWarnings(directory: string): Promise<string[]> {
   if (process.geteuid?.() !== 0) return [];
-  for (const path of [folder, dirname(folder)]) {
+  for (const path of [directory, dirname(directory)]) {
     const { uid } = await stat(path);
     if (uid === 0) continue;
     return [
       `The restored files belong to root, but ${path} belongs to user ${uid}. ` +
-        `If the server runs as that user, run this before you start it: chown -R ${uid} ${folder}`,
+        `If the server runs as that user, run this before you start it: chown -R ${uid} ${directory}`,
     ];
   }
   return [];

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { pasteable } from './command-hints.js';
+import { rewriteCommandHint } from './command-hints.js';
 
 const HINT = 'Run `zkl cluster start`, or "zkl-server restore". zkl keeps the data. Read its log: zkl cluster logs 1';
 const startedBy = (script: string, agent = 'npm/11.0.0 node/v24.0.0'): NodeJS.ProcessEnv => ({
@@ -13,24 +13,26 @@ const startedBy = (script: string, agent = 'npm/11.0.0 node/v24.0.0'): NodeJS.Pr
 it.each(['zkl', '"zkl"', "'zkl-server'", 'zkl cluster start', 'node tools/bootstrap.mjs start'])(
   'adds npx to each command, once, if npm runs %s',
   (script) => {
-    const hint = pasteable(HINT, startedBy(script));
+    const hint = rewriteCommandHint(HINT, startedBy(script));
     expect(hint).toBe(
       'Run `npx --no-install zkl cluster start`, or "npx --no-install zkl-server restore". zkl keeps the data. ' +
         'Read its log: npx --no-install zkl cluster logs 1',
     );
-    expect(pasteable(hint, startedBy(script))).toBe(hint);
+    expect(rewriteCommandHint(hint, startedBy(script))).toBe(hint);
   },
 );
 
 it("changes a command in parentheses, but not a part of a user's path", () => {
   const text = 'config = /Backups (zkl prod)/a.yaml: cannot be read';
-  expect(pasteable(text, startedBy('zkl'))).toBe(text);
-  expect(pasteable('(zkl-server run --help)', startedBy('zkl'))).toBe('(npx --no-install zkl-server run --help)');
+  expect(rewriteCommandHint(text, startedBy('zkl'))).toBe(text);
+  expect(rewriteCommandHint('(zkl-server run --help)', startedBy('zkl'))).toBe(
+    '(npx --no-install zkl-server run --help)',
+  );
 });
 
 it.each([{}, startedBy('zkl-tools'), startedBy('node tools/bootstrap.mjs test'), startedBy('zkl', 'yarn/4.0.0 npm/?')])(
   'changes nothing in the environment %j',
-  (environment) => expect(pasteable(HINT, environment)).toBe(HINT),
+  (environment) => expect(rewriteCommandHint(HINT, environment)).toBe(HINT),
 );
 
 describe.skipIf(process.platform === 'win32')('with installed programs', () => {
@@ -51,20 +53,20 @@ describe.skipIf(process.platform === 'win32')('with installed programs', () => {
     "uses the path of a project's copy in the environment %j",
     (environment) => {
       for (const script of [local, join(root, 'node_modules/.pnpm/a/node_modules/zkl/zkl.js')])
-        expect(pasteable('`zkl ls`, `zkl-server run`', environment, script)).toBe(
+        expect(rewriteCommandHint('`zkl ls`, `zkl-server run`', environment, script)).toBe(
           `\`${local} ls\`, \`zkl-server run\``,
         );
-      expect(pasteable('`zkl ls`', environment, spaced)).toBe(`\`'${spaced}' ls\``);
+      expect(rewriteCommandHint('`zkl ls`', environment, spaced)).toBe(`\`'${spaced}' ls\``);
     },
   );
 
   it('calls a quoted path in PowerShell', () =>
-    expect(pasteable('`zkl ls`', { PSModulePath: 'a' }, spaced)).toBe(`\`& '${spaced}' ls\``));
+    expect(rewriteCommandHint('`zkl ls`', { PSModulePath: 'a' }, spaced)).toBe(`\`& '${spaced}' ls\``));
 
   it('uses npx for a copy in its cache', () =>
-    expect(pasteable('`zkl ls`', startedBy('zkl'), install('_npx/1/node_modules/.bin'))).toBe(
+    expect(rewriteCommandHint('`zkl ls`', startedBy('zkl'), install('_npx/1/node_modules/.bin'))).toBe(
       '`npx --no-install zkl ls`',
     ));
 
-  it('leaves a global copy alone', () => expect(pasteable('`zkl ls`', {}, global)).toBe('`zkl ls`'));
+  it('leaves a global copy alone', () => expect(rewriteCommandHint('`zkl ls`', {}, global)).toBe('`zkl ls`'));
 });

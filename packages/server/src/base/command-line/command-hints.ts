@@ -15,11 +15,11 @@ const IN_PROJECT = /^(.*?\/node_modules\/).*\bzkl(?:-server)?(?:\.js)?$/;
  * @param hint - zkl's own text. A user's value that looks like a command would be changed too.
  * @param script - The file with which this process was started.
  */
-export function pasteable(hint: string, environment = process.env, script = process.argv[1] ?? ''): string {
+export function rewriteCommandHint(hint: string, environment = process.env, script = process.argv[1] ?? ''): string {
   // A copy in the cache of npx belongs to no project. In a clone, that is a link to its root.
   const modules = script.includes('_npx') ? undefined : IN_PROJECT.exec(script.replaceAll('\\', '/'))?.[1];
   if (isScriptOfNpm(environment) && (modules === undefined || !isOutsideProject(`${modules}..`, environment)))
-    return pasteableForScripts(hint, environment);
+    return rewriteScriptHint(hint, environment);
   return hint.replace(PROGRAM, (program) => {
     const path = `${modules}.bin/${program}`;
     if (modules === undefined || !existsSync(path)) return program;
@@ -29,8 +29,8 @@ export function pasteable(hint: string, environment = process.env, script = proc
   });
 }
 
-/** Like `pasteable`, for lines that scripts compare, and that therefore know only npx. */
-export function pasteableForScripts(hint: string, environment = process.env): string {
+/** Like `rewriteCommandHint`, for lines that scripts compare, and that therefore know only npx. */
+export function rewriteScriptHint(hint: string, environment = process.env): string {
   return isScriptOfNpm(environment) ? hint.replace(PROGRAM, 'npx --no-install $&') : hint;
 }
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { readMoment, readZxid, readZxidMoment } from './parse-zxid-or-time.js';
+import { parseZxidOrTime, readZxid, readZxidMoment } from './parse-zxid-or-time.js';
 
 const timeMs = Date.UTC(2026, 2, 14, 9, 30);
 const nowMs = timeMs + 90 * 60_000;
@@ -32,7 +32,7 @@ it.each([
   ),
   ...['90m ago', '1h30m ago', '1.5 hours ago', '5400 seconds ago'].map((text) => ['a person', text]),
 ])('reads a time from %s: %j', (_, text) => {
-  expect(readMoment(text, nowMs)).toEqual({ timeMs });
+  expect(parseZxidOrTime(text, nowMs)).toEqual({ timeMs });
 });
 
 it.each([
@@ -44,7 +44,7 @@ it.each([
   'follow-00000001-0001000400000007.zklw',
   'snapshot-0001000400000007.zkl',
 ])('reads the zxid or token %j', (text) => {
-  expect([readZxid(text), readMoment(text, nowMs)]).toEqual([zxid, { zxid }]);
+  expect([readZxid(text), parseZxidOrTime(text, nowMs)]).toEqual([zxid, { zxid }]);
 });
 
 it.each([
@@ -74,13 +74,13 @@ it.each([
     `0x1${'0'.repeat(16)}`,
   ].map((text) => [text, 'or epoch:counter']),
 ])('refuses %j: %s', (text, cause) => {
-  expect(readMoment(text, nowMs)).toEqual({ problem: expect.stringContaining(cause) as unknown });
+  expect(parseZxidOrTime(text, nowMs)).toEqual({ problem: expect.stringContaining(cause) as unknown });
 });
 
 it('marks a zxid that could be a time of day', () => {
-  expect(readMoment('3:12', nowMs)).toEqual({ zxid: 0x3_0000_000cn, mayBeClock: true });
+  expect(parseZxidOrTime('3:12', nowMs)).toEqual({ zxid: 0x3_0000_000cn, mayBeClock: true });
   for (const text of ['3:7', '3:60', '24:12', '0x30000000c (3:12)'])
-    expect(readMoment(text, nowMs)).toEqual({ zxid: expect.any(BigInt) as unknown });
+    expect(parseZxidOrTime(text, nowMs)).toEqual({ zxid: expect.any(BigInt) as unknown });
 });
 
 it('refuses a time for a flag that takes only a zxid, but no usual zxid in decimal', () => {

@@ -5,7 +5,7 @@ import { readTime, type Refusal } from './parse-time.js';
  * A point in a cluster's past. With `mayBeClock`, the text was such as `9:30`: the caller must
  * refuse it with {@link clockProblem}, unless it knows that this write exists.
  */
-export type PastedMoment = { readonly zxid: bigint; readonly mayBeClock?: true } | { readonly timeMs: number };
+export type ZxidOrTime = { readonly zxid: bigint; readonly mayBeClock?: true } | { readonly timeMs: number };
 
 const FORMS =
   'give a time with its zone (2026-03-14T09:30:00Z), a time ago ("10m ago"), or a zxid (0x100000002, or epoch:counter)';
@@ -30,7 +30,7 @@ export function readZxid(text: string): bigint | undefined {
 }
 
 /** Reads a zxid or a time that is not in the future. */
-export function readMoment(given: string | Date | bigint, nowMs: number): PastedMoment | Refusal {
+export function parseZxidOrTime(given: string | Date | bigint, nowMs: number): ZxidOrTime | Refusal {
   const text = typeof given === 'string' && given.length <= LENGTH_MAX ? given.trim().replace(/\s+/g, ' ') : '';
   const value = typeof given === 'string' ? fromText(text, nowMs) : given;
   if (typeof value === 'bigint' && value >= 0n && value < 2n ** 64n)
@@ -43,11 +43,11 @@ export function readMoment(given: string | Date | bigint, nowMs: number): Pasted
   return { problem: `${times}: Z means UTC, so give a local time its offset (+01:00)` };
 }
 
-/** Like {@link readMoment}, for a flag that takes only a zxid. Undefined for anything else. */
-export function readZxidMoment(given: string, nowMs: number): Extract<PastedMoment, { zxid: bigint }> | undefined {
+/** Like {@link parseZxidOrTime}, for a flag that takes only a zxid. Undefined for anything else. */
+export function readZxidMoment(given: string, nowMs: number): Extract<ZxidOrTime, { zxid: bigint }> | undefined {
   // It could be a Unix time too, but is then far beyond the last write, which the caller checks.
   if (/^[1-9]\d{12}$/.test(given) && isUsual(BigInt(given))) return { zxid: BigInt(given) };
-  const read = readMoment(given, nowMs);
+  const read = parseZxidOrTime(given, nowMs);
   return 'zxid' in read ? read : undefined;
 }
 

@@ -1,6 +1,6 @@
 import { closeSync, openSync, readFileSync, readSync, statSync, type Stats } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
-import { pathMistake } from '@zkl/wire/internal';
+import { pathHint } from '@zkl/wire/internal';
 import { ServerError } from '../errors/server-error.js';
 import { decodeText } from './decode-text.js';
 
@@ -70,7 +70,7 @@ function checkSize(bytes: number): void {
 }
 
 function unreadable(option: string, file: string, cause: unknown): ServerError {
-  const mistake = pathMistake(file);
+  const mistake = pathHint(file);
   if (mistake !== undefined) return new ServerError('CONFIGURATION', `${option} cannot be read: ${mistake}`);
   const message = cause instanceof Error ? cause.message : String(cause);
   return new ServerError('CONFIGURATION', `${option}: ${file} cannot be read: ${message}`, { cause });

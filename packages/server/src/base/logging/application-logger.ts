@@ -1,4 +1,4 @@
-import { LOGGERS_HINT, toLogWriter } from '@zkl/wire/internal';
+import { LOGGERS_HINT, toLoggerAdapter } from '@zkl/wire/internal';
 import type { LogFields, Logger } from './logger.js';
 import { ServerError } from '../errors/server-error.js';
 
@@ -26,7 +26,7 @@ export function adaptLogger(given: ApplicationLogger): Logger {
     });
   };
   const adapt = (logger: Partial<Logger>, bindings: object): Logger => {
-    const write = toLogWriter(logger, onFailure);
+    const write = toLoggerAdapter(logger, onFailure);
     if (write === undefined)
       throw new ServerError('CONFIGURATION', `the option logger is not a logger. ${LOGGERS_HINT}`);
     const at =

@@ -1,6 +1,6 @@
 import pino from 'pino';
 import { escapeControls } from '../escape-controls.js';
-import { Greeting } from './startup-summary.js';
+import { StartupSummary } from './startup-summary.js';
 import { LogOutput } from './log-output.js';
 import { prettyStream } from './pretty-stream.js';
 
@@ -68,7 +68,7 @@ export function createProcessLogger(options: { level: LogLevel; format: LogForma
     hooks: { streamWrite: (line) => `${escapeControls(line.trimEnd())}\n` },
   };
   const destination = LogOutput.shared;
-  const greeting = options.format === 'auto' && options.level === 'info' ? new Greeting() : undefined;
+  const greeting = options.format === 'auto' && options.level === 'info' ? new StartupSummary() : undefined;
   const logger = pino(
     settings,
     pretty

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { Greeting } from './startup-summary.js';
+import { StartupSummary } from './startup-summary.js';
 
 /** The greeting's lines, and the names of the events that it leaves alone. */
 function outputOf(listening: object, events: string): string[] {
-  const greeting = new Greeting();
+  const greeting = new StartupSummary();
   const fields = {
     address: '127.0.0.1:7001',
     dataFolder: 'data',
@@ -31,7 +31,7 @@ it('hides the routine of a first start, but no other event and no repetition', (
 });
 
 it('hides no warning', () => {
-  const greeting = new Greeting();
+  const greeting = new StartupSummary();
   greeting.replace({ level: 30, time: '', event: 'listening', members: 1 });
   expect(greeting.replace({ level: 40, time: '', event: 'looking' })).toBeUndefined();
   expect(greeting.replace({ level: 30, time: '', event: 'looking' })).toBe('');

@@ -23,7 +23,7 @@ const FIRST_START = ['history', 'level_prepared', 'level_raised'];
  * Replaces the routine log lines of a single server's start by at most three plain ones, for a
  * person at a terminal. It replaces each event at most once, and never a warning.
  */
-export class Greeting {
+export class StartupSummary {
   /** Set from the event `listening` until the server serves. */
   #listening: Listening | undefined;
   #routine = new Set<string | undefined>();

@@ -4,11 +4,11 @@ import type { Permit } from '../../security/auth/permit.js';
 import type { Owner } from './owners.js';
 
 /** A property instead of a WeakMap, because node:http2 exposes only proxies of its sockets. */
-export const HOLDING = Symbol('holding');
+export const CHARGES = Symbol('holding');
 
 /** A socket of the port. The port sets its holding before any protocol reads from it. */
-export interface HeldSocket {
-  [HOLDING]?: Holding | undefined;
+export interface ChargedSocket {
+  [CHARGES]?: ConnectionCharges | undefined;
   readonly remoteAddress?: string | undefined;
 }
 
@@ -22,7 +22,7 @@ const chargedFrames = new WeakSet<Uint8Array>();
  * known, so beyond the budget the owner with the most buffered bytes loses the connection or call
  * that has been stalled the longest.
  */
-export class Holding {
+export class ConnectionCharges {
   owner: Owner;
   /** Closes the connection or call. It must not call back into the server synchronously. */
   close: () => void;

@@ -15,7 +15,7 @@ const LOCAL_ADDRESSES: ReadonlySet<string> = new Set(['', '127.0.0.1', '::1']);
  * Makes the servers report to each other who owns sessions and client ids, so that a leaking client
  * gets its share of a reserve only once, whichever server it reaches.
  */
-export function shareCharges(
+export function exchangeCharges(
   { transport, membership, view }: Pick<Replica, 'transport' | 'membership' | 'view'>,
   limits: ReplicatedLimits,
   owners: Owners,

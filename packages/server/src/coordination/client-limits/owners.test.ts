@@ -5,7 +5,7 @@ import { clientMemory } from '../../options/memory-warnings.js';
 import { TestCoordination } from '../../testing/test-coordination.js';
 import { permitFor } from '../../testing/test-permit.js';
 import { TestTree } from '../../testing/test-tree.js';
-import { Holding } from './connection-charges.js';
+import { ConnectionCharges } from './connection-charges.js';
 import type { Owner } from './owners.js';
 import { ReplicatedLimits } from './replicated-limits.js';
 import { testOwners } from '../../testing/test-owners.js';
@@ -50,8 +50,8 @@ describe('the memory budget', () => {
   it('closes the longest stalled buffer of the owner with the most, not the one that overflows', () => {
     const { table, ownerAt } = testOwners({ memoryBytes: 40, bufferedBytes: 100 });
     const closed: string[] = [];
-    const buffer = (name: string, bytes: number): Holding => {
-      const holding = new Holding(ownerAt(name.charAt(0)), () => void closed.push(name));
+    const buffer = (name: string, bytes: number): ConnectionCharges => {
+      const holding = new ConnectionCharges(ownerAt(name.charAt(0)), () => void closed.push(name));
       holding.setBuffered(bytes);
       return holding;
     };
@@ -70,7 +70,7 @@ describe('the memory budget', () => {
     { heapBytes: 5e7, keptMb: 33 },
   ])('keeps $keptMb MB of buffers without streams, with a heap of $heapBytes bytes', ({ heapBytes, keptMb }) => {
     const { table, ownerAt } = testOwners(clientMemory(heapBytes));
-    for (let count = 0; count < 1_000; count++) new Holding(ownerAt('a'), () => undefined).setBuffered(1e6);
+    for (let count = 0; count < 1_000; count++) new ConnectionCharges(ownerAt('a'), () => undefined).setBuffered(1e6);
     expect(table.total.bufferedBytes).toBe(keptMb * 1e6);
   });
 
@@ -79,7 +79,7 @@ describe('the memory budget', () => {
     const frame = Buffer.alloc(100_000);
     for (const output of [new PassThrough(), new PassThrough()]) {
       output.write(frame);
-      new Holding(ownerAt('a'), () => undefined).onWritten(output, frame);
+      new ConnectionCharges(ownerAt('a'), () => undefined).onWritten(output, frame);
     }
     expect(table.total.bufferedBytes).toBe(100_000);
   });
@@ -191,7 +191,7 @@ describe('a client that authenticates', () => {
   ])('moves its connection to its caller if that fits: %s', (_, isInReserve, held, code) => {
     const { table, ownerAt } = testOwners({ connections: 100, memoryBytes: 100, bufferedBytes: 1_000 });
     const [address, caller, { permit }] = [ownerAt('a'), table.named('app', ''), permitFor('/')];
-    const holding = Object.assign(new Holding(address, vi.fn()), { isInReserve });
+    const holding = Object.assign(new ConnectionCharges(address, vi.fn()), { isInReserve });
     const limits = ['connections', 'memoryBytes', 'bufferedBytes'] as const;
     for (const limit of limits) holding.add(limit, 1);
     caller.add('connections', held.connections);

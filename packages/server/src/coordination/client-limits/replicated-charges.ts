@@ -10,7 +10,7 @@ interface Charge<T> {
 }
 
 /** Entries of the replicated state and their owners. Only `sweep` notices an entry's end. */
-export class Charges<T> {
+export class ReplicatedCharges<T> {
   readonly entries = new Map<string, Charge<T>>();
   readonly #limit: 'sessions' | 'clientIds';
   readonly #exists: (value: T) => boolean;

@@ -2,7 +2,7 @@ import { compareZxid, formatZxid, sameZxid, ZXID_ZERO, type Zxid } from '@zkl/co
 import { DEFAULT_LIMITS, type Result, type ZnodeStateMachine } from '@zkl/state-machine';
 import { LEVEL_OF_RESERVES, MAY_USE_RESERVE, readUtf8, type CommandReader } from '@zkl/wire';
 import type { Failure } from '../../base/errors/failure.js';
-import { Charges } from './replicated-charges.js';
+import { ReplicatedCharges } from './replicated-charges.js';
 import type { Client, Owner } from './owners.js';
 
 /** Near a limit, each new charge checks this many old ones, so that under 1 % are out of date. */
@@ -33,8 +33,8 @@ export class ReplicatedLimits {
   onOpened: ((session: Zxid, client: Client) => void) | undefined;
   readonly #state: ZnodeStateMachine;
   readonly #clientIdsMax: number;
-  readonly #sessions: Charges<Zxid>;
-  readonly #clientIds: Charges<{ readonly clientId: string; readonly atMs: number }>;
+  readonly #sessions: ReplicatedCharges<Zxid>;
+  readonly #clientIds: ReplicatedCharges<{ readonly clientId: string; readonly atMs: number }>;
   /** For each open without a result, the time at which its session would have expired. */
   readonly #opening = new WeakMap<Owner, number[]>();
   /** The same for the opens that may use only the first half of the reserve, the oldest first. */
@@ -45,8 +45,11 @@ export class ReplicatedLimits {
   constructor(state: ZnodeStateMachine, clientsMax = DEFAULT_LIMITS.clientsMax) {
     this.#state = state;
     this.#clientIdsMax = clientsMax;
-    this.#sessions = new Charges('sessions', (id) => compareZxid(id, state.appliedZxid) > 0 || !!state.session(id));
-    this.#clientIds = new Charges(
+    this.#sessions = new ReplicatedCharges(
+      'sessions',
+      (id) => compareZxid(id, state.appliedZxid) > 0 || !!state.session(id),
+    );
+    this.#clientIds = new ReplicatedCharges(
       'clientIds',
       (id) => performance.now() - id.atMs < APPLY_MS || this.#has(id.clientId),
     );

@@ -178,11 +178,11 @@ describe('a repeated request', () => {
   });
 
   it('is refused if it has other data, unless the entry is gone after a read barrier', async () => {
-    const terms = { data: Uint8Array.of(1) };
+    const parameters = { data: Uint8Array.of(1) };
     await acquire('a');
-    expect(await acquire('a', terms)).toMatchObject({ failure: ID_IN_USE });
+    expect(await acquire('a', parameters)).toMatchObject({ failure: ID_IN_USE });
     locks.before('barrier', () => locks.deleteEntry(0));
-    expect(await acquire('a', terms)).toMatchObject({ acquired: true });
+    expect(await acquire('a', parameters)).toMatchObject({ acquired: true });
   });
 
   it.each([
@@ -197,14 +197,14 @@ describe('a repeated request', () => {
 });
 
 it('joins without a condition after it has lost three races', async () => {
-  const terms = { keepPlace: true };
+  const parameters = { keepPlace: true };
   const overtake = (): void =>
     locks.before('join', async () => {
-      await locks.acquire(`rival-${locks.entries.length}`, terms);
+      await locks.acquire(`rival-${locks.entries.length}`, parameters);
       overtake();
     });
   overtake();
-  expect(await acquire('a', terms)).toMatchObject({ acquired: false });
+  expect(await acquire('a', parameters)).toMatchObject({ acquired: false });
   expect(locks.entries).toHaveLength(5);
 });
 

@@ -11,7 +11,7 @@ import { failIf, LockError, type LockCall } from './lock-call.js';
 import { entryPrefixOf, ID_IN_USE, isRepeat } from './repeated-acquire.js';
 
 /** The validated fields of an `AcquireRequest`. */
-export interface AcquireTerms {
+export interface AcquireParameters {
   readonly path: string;
   readonly id: string;
   readonly ttlMs: number;
@@ -65,7 +65,7 @@ const WAIT_MS_MAX = 86_400_000;
  */
 export class Acquisition {
   readonly #call: LockCall;
-  readonly #terms: AcquireTerms;
+  readonly #parameters: AcquireParameters;
   readonly #secret: Uint8Array;
   readonly #secretHash: Uint8Array;
   readonly #prefix: string;
@@ -79,15 +79,15 @@ export class Acquisition {
   #joins = 0;
   #waitUntilMs: number;
 
-  constructor(call: LockCall, terms: AcquireTerms) {
+  constructor(call: LockCall, parameters: AcquireParameters) {
     this.#call = call;
-    this.#terms = terms;
-    this.#secret = secretOf(terms.path, terms.id);
+    this.#parameters = parameters;
+    this.#secret = secretOf(parameters.path, parameters.id);
     this.#secretHash = secretHashOf(this.#secret);
-    this.#prefix = entryPrefixOf(terms.path, call.client.permit?.callerName ?? '');
+    this.#prefix = entryPrefixOf(parameters.path, call.client.permit?.callerName ?? '');
     const { arrivedAtMs, deadlineMs } = call;
     const reserveMs = Math.min(RESERVE_MS_MAX, (deadlineMs - arrivedAtMs) / 4);
-    this.#waitUntilMs = Math.min(arrivedAtMs + Math.min(terms.waitMs, WAIT_MS_MAX), deadlineMs - reserveMs);
+    this.#waitUntilMs = Math.min(arrivedAtMs + Math.min(parameters.waitMs, WAIT_MS_MAX), deadlineMs - reserveMs);
   }
 
   async run(): Promise<AcquireOutcome> {
@@ -95,7 +95,7 @@ export class Acquisition {
       for (;;) {
         const outcome = await this.#awaitTurn(await this.#enterQueue());
         // Otherwise the entry was removed during the wait, maybe by an earlier call that timed out.
-        if (outcome.acquired || this.#terms.keepPlace || this.#isOver()) return outcome;
+        if (outcome.acquired || this.#parameters.keepPlace || this.#isOver()) return outcome;
       }
     } catch (error) {
       // If this fails, the duplicate ends with its TTL.
@@ -108,7 +108,7 @@ export class Acquisition {
 
   /** Finds or creates the caller's entry, unless the lock is taken and the caller does not wait. */
   async #enterQueue(): Promise<QueueView> {
-    const mayWait = this.#terms.waitMs > 0 || this.#terms.keepPlace;
+    const mayWait = this.#parameters.waitMs > 0 || this.#parameters.keepPlace;
     // This server may lag. Opening a session brings it up to date, so a free lock needs no barrier.
     for (let linearizable = false; ;) {
       const queue = await this.#readQueue(linearizable, ({ session }) => !this.#isEnding(session));
@@ -138,14 +138,14 @@ export class Acquisition {
   async #awaitTurn(first: QueueView): Promise<AcquireOutcome> {
     const call = this.#call;
     const { state, arrivedAtMs } = call;
-    const { ttlMs } = this.#confirmed ?? this.#terms;
+    const { ttlMs } = this.#confirmed ?? this.#parameters;
     this.#waitUntilMs = Math.min(this.#waitUntilMs, arrivedAtMs + WAIT_TTLS_MAX * ttlMs);
     const heartbeatAtMs = (): number => this.#confirmed!.atMs + ttlMs / HEARTBEATS_PER_TTL;
     for (let queue = first; ;) {
       const { own, holder } = queue;
       if (own === undefined) return this.#notAcquired(holder, undefined);
       const isAlive = performance.now() < heartbeatAtMs() || (await this.#confirm(own.session));
-      call.authorize(this.#terms.path);
+      call.authorize(this.#parameters.path);
       const lease = { session: own.session, secret: this.#secret };
       const readAgain = (): Promise<QueueView> =>
         this.#readQueue(false, ({ czxid }) => isAlive && isSame(czxid, own.czxid));
@@ -158,9 +158,9 @@ export class Acquisition {
           validMs: validMs(ttlMs, this.#confirmed!.atMs - arrivedAtMs),
         };
       else if (!this.#isOver()) {
-        await call.untilTurn(this.#terms.path, own, Math.min(this.#waitUntilMs, heartbeatAtMs()));
+        await call.untilTurn(this.#parameters.path, own, Math.min(this.#waitUntilMs, heartbeatAtMs()));
         queue = await readAgain();
-      } else if (this.#terms.keepPlace) return this.#notAcquired(holder, lease);
+      } else if (this.#parameters.keepPlace) return this.#notAcquired(holder, lease);
       else {
         call.failIfEnded();
         await this.#withdraw(own, holder);
@@ -179,8 +179,8 @@ export class Acquisition {
   }
 
   #readQueue(linearizable: boolean, isOwn: (entry: QueuedEntry) => boolean): Promise<QueueView> {
-    this.#call.authorize(this.#terms.path);
-    return this.#call.read(linearizable, () => this.#call.queues.read(this.#terms.path, this.#secretHash, isOwn));
+    this.#call.authorize(this.#parameters.path);
+    return this.#call.read(linearizable, () => this.#call.queues.read(this.#parameters.path, this.#secretHash, isOwn));
   }
 
   #isEnding(session: Zxid): boolean {
@@ -190,7 +190,8 @@ export class Acquisition {
   #isRepeatOf({ path, name }: Entry): boolean {
     const found = this.#call.state.get(path);
     return (
-      found.kind === 'node' && isRepeat({ prefix: this.#prefix, data: this.#terms.data }, { name, data: found.data })
+      found.kind === 'node' &&
+      isRepeat({ prefix: this.#prefix, data: this.#parameters.data }, { name, data: found.data })
     );
   }
 
@@ -207,7 +208,7 @@ export class Acquisition {
     const atMs = performance.now();
     const opened = await this.#call.write({
       kind: 'sessionOpen',
-      timeoutMs: this.#terms.ttlMs,
+      timeoutMs: this.#parameters.ttlMs,
       secretHash: this.#secretHash,
     });
     if (opened?.kind !== 'sessionOpened') throw new LockError(rejected('SYSTEM_ERROR'));
@@ -216,7 +217,7 @@ export class Acquisition {
   }
 
   async #join(session: Zxid, { nextNumber }: QueueView): Promise<void> {
-    const { path, data } = this.#terms;
+    const { path, data } = this.#parameters;
     const prefix = `${path}/${this.#prefix}`;
     // Whoever has joined since the read may be a repeat of this request.
     const nobodyJoined = [...new Set([this.#prefix, LOCK_ENTRY_PREFIX])].map((each): Compare => ({
@@ -249,7 +250,7 @@ export class Acquisition {
   /** Creates only what is missing, because the caller may have no right to the other ancestors. */
   #parentSteps(): TransactionOperation[] {
     const steps: TransactionOperation[] = [];
-    for (let { path } = this.#terms; ; path = parentOf(path)!) {
+    for (let { path } = this.#parameters; ; path = parentOf(path)!) {
       const found = this.#call.state.exists(path);
       if (found.kind === 'error' || found.stat !== undefined)
         return steps.length > 0 ? [...steps, IMPLICIT_MARKER] : [];
@@ -268,7 +269,7 @@ export class Acquisition {
     const joined = this.#joined;
     if (joined === undefined) return;
     const { own } = await this.#call.readEvenIfEnded(false, () =>
-      this.#call.queues.read(this.#terms.path, this.#secretHash, ({ session }) => !this.#isEnding(session)),
+      this.#call.queues.read(this.#parameters.path, this.#secretHash, ({ session }) => !this.#isEnding(session)),
     );
     if (own && compareZxid(own.czxid, joined.czxid) < 0) await this.#withdraw(joined, own);
   }

@@ -1,7 +1,7 @@
 import { sample } from '@zkl/dev-tools/sample';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { Timeline, type TimelinePoint } from './apply-times.js';
+import { ApplyTimes, type TimelinePoint } from './apply-times.js';
 
 const at = (counter: number) => ({ epoch: 1, counter });
 
@@ -14,7 +14,7 @@ describe('a timeline', () => {
     );
     fc.assert(
       fc.property(fc.array(pauseMs, { minLength: 50, maxLength: 300, size: 'max' }), (pauses) => {
-        const timeline = new Timeline();
+        const timeline = new ApplyTimes();
         const truth: number[] = [];
         let nowMs = 0;
         for (let round = 0; round < 40; round++) {
@@ -36,7 +36,7 @@ describe('a timeline', () => {
   });
 
   it('stays small, however long it runs', () => {
-    const timeline = new Timeline();
+    const timeline = new ApplyTimes();
     const dayMs = 86_400_000;
     let counter = 0;
     for (let nowMs = 0; nowMs < 30 * dayMs; nowMs += 5_000) timeline.note(at(++counter), nowMs);
@@ -45,7 +45,7 @@ describe('a timeline', () => {
   });
 
   it('takes a write that it does not know of for new', () => {
-    const timeline = new Timeline();
+    const timeline = new ApplyTimes();
     expect(timeline.ageMs(at(1), 5_000)).toBe(0);
     timeline.note(at(4), 1_000);
     expect(timeline.ageMs(at(4), 5_000)).toBe(4_000);
@@ -56,7 +56,7 @@ describe('a timeline', () => {
     const points = fc.uniqueArray(fc.integer({ min: 1, max: 40 }), { minLength: 1, maxLength: 12 }).map(inOrder);
     fc.assert(
       fc.property(points, points, (own, others) => {
-        const timeline = new Timeline();
+        const timeline = new ApplyTimes();
         timeline.learn(own);
         timeline.learn(others);
         for (let counter = 1; counter <= 41; counter++) {

@@ -18,7 +18,7 @@ const POINTS_MIN = 4_096;
  * does not depend on wall clocks. Ages are never overestimated: a write between two recorded points
  * gets the time of the later point.
  */
-export class Timeline {
+export class ApplyTimes {
   /**
    * Sorted by zxid and time. The last point is replaced until it is `STEP_MS` after the previous
    * one.

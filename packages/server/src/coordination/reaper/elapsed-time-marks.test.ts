@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { encodeCommand, type WriteId } from '@zkl/wire';
 import { TestTree } from '../../testing/test-tree.js';
 import { MARK_PERIOD_MS, TimeMarks } from './elapsed-time-marks.js';
-import { Timeline } from './apply-times.js';
+import { ApplyTimes } from './apply-times.js';
 
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
@@ -11,7 +11,7 @@ const DAY_MS = 24 * HOUR_MS;
 /** One server after the other over one state: each has a steady clock that begins anew. */
 class Servers {
   readonly tree = new TestTree();
-  #timeline = new Timeline();
+  #timeline = new ApplyTimes();
   #marks = this.#makeMarks();
   nowMs = 0;
 
@@ -19,7 +19,7 @@ class Servers {
   async restart(): Promise<void> {
     await this.tree.restore();
     this.nowMs = Math.floor(this.nowMs / 1_000) % 997;
-    this.#timeline = new Timeline();
+    this.#timeline = new ApplyTimes();
     this.#marks = this.#makeMarks();
     this.#timeline.note(this.tree.zxid, this.nowMs);
     this.#marks.read(this.nowMs);

@@ -1,7 +1,7 @@
 import { compareZxid, type Zxid } from '@zkl/consensus';
 import type { NamedReap } from '@zkl/state-machine';
 import type { WriteId } from '@zkl/wire';
-import type { Timeline } from './apply-times.js';
+import type { ApplyTimes } from './apply-times.js';
 
 /** A series of time marks at a fixed interval. Series with longer intervals reach further back. */
 interface Series {
@@ -37,7 +37,7 @@ const SERIES: readonly Series[] = [
 
 /** The server components needed to read and write time marks. */
 export interface TimeMarksDependencies {
-  readonly timeline: Timeline;
+  readonly timeline: ApplyTimes;
   /**
    * Returns the request id and zxid of each `reap` that the exactly-once table holds for this id.
    */

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { Reaper } from './reaper.js';
-import { Timeline } from './apply-times.js';
+import { ApplyTimes } from './apply-times.js';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
@@ -8,7 +8,7 @@ afterEach(() => void vi.useRealTimers());
 /** Returns when the leader proposes to delete a TTL znode, while a write is applied every 10 ms. */
 function proposalTimesMs(ttlMs: number, isApplied: boolean): number[] {
   const zxid = { epoch: 1, counter: 1 };
-  const timeline = new Timeline();
+  const timeline = new ApplyTimes();
   const timesMs: number[] = [];
   let exists = false;
   const reaper = new Reaper({

@@ -1,10 +1,10 @@
 import type { ExpiredNodeAnswer, ZnodeStateMachine } from '@zkl/state-machine';
 import { encodeCommand, type NodeRef, type TransactionCommand } from '@zkl/wire';
 import { MARK_PERIOD_MS, TimeMarks } from './elapsed-time-marks.js';
-import { Timeline } from './apply-times.js';
+import { ApplyTimes } from './apply-times.js';
 
 /** The server components needed to track the ages of znodes. */
-export interface NodeAgesDependencies {
+export interface ZnodeAgesDependencies {
   readonly state: Pick<ZnodeStateMachine, 'appliedZxid' | 'emptyContainers' | 'expiredTtl' | 'namedReaps' | 'ttlCount'>;
   readonly propose: (operation: Uint8Array) => void;
 }
@@ -13,13 +13,13 @@ export interface NodeAgesDependencies {
  * Tracks the ages of znodes in elapsed time, to find expired TTL znodes and empty containers. Every
  * server does this, because any of them may become the leader.
  */
-export class NodeAges {
-  readonly #state: NodeAgesDependencies['state'];
-  readonly #timeline = new Timeline();
+export class ZnodeAges {
+  readonly #state: ZnodeAgesDependencies['state'];
+  readonly #timeline = new ApplyTimes();
   readonly #marks: TimeMarks;
   #timer: NodeJS.Timeout | undefined;
 
-  constructor({ state, propose }: NodeAgesDependencies) {
+  constructor({ state, propose }: ZnodeAgesDependencies) {
     this.#state = state;
     this.#marks = new TimeMarks({
       timeline: this.#timeline,

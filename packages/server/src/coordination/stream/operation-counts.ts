@@ -1,6 +1,6 @@
 import * as w from '@zkl/wire';
 import { COMMAND_KINDS } from '@zkl/wire/internal';
-import { Durations } from '../../base/duration-histogram.js';
+import { DurationHistogram } from '../../base/duration-histogram.js';
 
 /**
  * All operation kinds share one index range: write commands, then queries, then other operations.
@@ -48,7 +48,7 @@ const PHASE_TIMED = 65_536 / 16;
 
 /** Metrics for the operations of all client streams, by kind and result code. Allocation-free. */
 export class OperationCounts {
-  readonly durations = new Durations(
+  readonly durations = new DurationHistogram(
     'zkl_operation_duration_seconds',
     'Latency of operations on client streams, from arrival to completion, by kind. One in 16 is sampled.',
     'kind',

@@ -8,7 +8,7 @@ import type { StreamOutput } from './stream-output.js';
 type Dependencies = Pick<SessionStreamDependencies, 'queues' | 'state'>;
 
 /** The lock waiters of one stream. Like a watch, a waiter needs the right to read the lock. */
-export class StreamTurns {
+export class StreamLockWaiters {
   readonly #dependencies: Dependencies;
   readonly #client: Client;
   readonly #onDue: () => void;

@@ -8,7 +8,7 @@ import type { OperationQueue } from './operation-queue.js';
 import type { SessionStreamDependencies } from './stream-dependencies.js';
 import type { StreamOperation } from './stream-operation.js';
 import type { StreamOutput } from './stream-output.js';
-import { StreamTurns } from './stream-lock-waiters.js';
+import { StreamLockWaiters } from './stream-lock-waiters.js';
 import { watchStartOf } from './watch-operation.js';
 
 type Dependencies = Pick<SessionStreamDependencies, 'hub' | 'queues' | 'state' | 'slices' | 'view' | 'limits'>;
@@ -19,7 +19,7 @@ type Dependencies = Pick<SessionStreamDependencies, 'hub' | 'queues' | 'state' |
  */
 export class StreamWatches {
   /** Created for the first lock waiter, because most streams never have one. */
-  turns: StreamTurns | undefined;
+  turns: StreamLockWaiters | undefined;
   /** True once a watch was requested while this server had no leader. The stream must close. */
   hasUnconfirmed = false;
   readonly #dependencies: Dependencies;
@@ -121,7 +121,7 @@ export class StreamWatches {
   /** Runs an `awaitTurn` operation. `join` is the result of the write just before it, if any. */
   awaitTurn(id: number, join: Result | Uint8Array | undefined): Reply {
     const { state, slices } = this.#dependencies;
-    this.turns ??= new StreamTurns(this.#dependencies, this.#client, this.#onTurnDue);
+    this.turns ??= new StreamLockWaiters(this.#dependencies, this.#client, this.#onTurnDue);
     const isWaiting = join !== undefined && !this.#isAtLimit && !slices.isLoading() && this.turns.add(id, join);
     return { kind: isWaiting ? 'watching' : 'done', zxid: state.appliedZxid };
   }

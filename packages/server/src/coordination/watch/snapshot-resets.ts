@@ -7,7 +7,7 @@ import type { Watcher } from './watcher.js';
  */
 const SERVED_MIN = 64;
 
-/** Callbacks from `Resets` to the watch hub. */
+/** Callbacks from `SnapshotResets` to the watch hub. */
 export interface ResetsEvents {
   /** A snapshot has been assigned to the watch. */
   onStarted(watcher: Watcher): void;
@@ -21,7 +21,7 @@ export interface ResetsEvents {
  * Sends a snapshot of the watched znodes to watches that requested one, or whose next change was
  * evicted from the change history. Watches on the same znodes are served together.
  */
-export class Resets {
+export class SnapshotResets {
   readonly #snapshots: SharedSnapshots;
   readonly #events: ResetsEvents;
   /** Watches that wait for a snapshot, grouped by the key of the snapshot that they need. */

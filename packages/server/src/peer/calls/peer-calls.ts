@@ -7,7 +7,7 @@ import type { Purpose } from '../messages/handshake-codec.js';
 import type { HandshakeInfo } from '../messages/handshake-info.js';
 import type { LocalIdentity, RemoteIdentity } from '../connection/handshake.js';
 import type { LeaderReply, MemberRequest } from '../messages/member-request.js';
-import type { PeerDirectory } from '../known-peers.js';
+import type { KnownPeers } from '../known-peers.js';
 import { PeerError } from '../peer-error.js';
 import type { ResolvedPeerLimits } from '../peer-limits.js';
 import type { PeerSession } from '../session/peer-session.js';
@@ -25,13 +25,13 @@ const QUERY_TICKS = 10;
  * transfers. `TcpPeerTransport` documents the methods of the same names.
  */
 export class PeerCalls {
-  readonly #directory: PeerDirectory;
+  readonly #directory: KnownPeers;
   readonly #local: LocalIdentity;
   readonly #limits: ResolvedPeerLimits;
   readonly #running = new Map<AbortController, Promise<unknown>>();
   #isStopped = false;
 
-  constructor(directory: PeerDirectory, local: LocalIdentity, limits: ResolvedPeerLimits) {
+  constructor(directory: KnownPeers, local: LocalIdentity, limits: ResolvedPeerLimits) {
     this.#directory = directory;
     this.#local = local;
     this.#limits = limits;

@@ -18,7 +18,7 @@ export interface ForwardRequest {
 }
 
 /** The leader's reply to the forwarded write with the id `request`. */
-export interface ForwardAnswer {
+export interface ForwardResponse {
   readonly request: number;
   readonly reply: ForwardReply;
 }
@@ -54,7 +54,7 @@ export function decodeForwards(cursor: FrameCursor): readonly ForwardRequest[] {
 /**
  * Encodes the replies to forwarded writes into as few frames as the batch size limit allows.
  */
-export function encodeForwardReplies(writer: FrameWriter, answers: readonly ForwardAnswer[]): void {
+export function encodeForwardReplies(writer: FrameWriter, answers: readonly ForwardResponse[]): void {
   writeBatches(writer, FRAME.forwardReply, answers, answerBytes, ({ request, reply }) => {
     writer.u32(request);
     writer.u8(REPLIES.indexOf(reply.kind));
@@ -65,7 +65,7 @@ export function encodeForwardReplies(writer: FrameWriter, answers: readonly Forw
   });
 }
 
-export function decodeForwardReplies(cursor: FrameCursor): readonly ForwardAnswer[] {
+export function decodeForwardReplies(cursor: FrameCursor): readonly ForwardResponse[] {
   return readBatch(cursor, () => ({ request: cursor.u32(), reply: decodeReply(cursor) }));
 }
 
@@ -85,7 +85,7 @@ function requestBytes(request: ForwardRequest): number {
   return 8 + request.operation.byteLength;
 }
 
-function answerBytes({ reply }: ForwardAnswer): number {
+function answerBytes({ reply }: ForwardResponse): number {
   if (reply.kind === 'result') return 9 + reply.result.byteLength;
   return reply.kind === 'refused' ? 6 : 5;
 }

@@ -47,14 +47,14 @@ export interface TouchBatch {
  *   leader**.
  * - `notLeader`: the heartbeats may or may not have been recorded.
  */
-export type TouchAnswer =
+export type TouchResponse =
   | { readonly kind: 'noted'; readonly refused: readonly { readonly index: number; readonly why: TouchRefusal }[] }
   | { readonly kind: 'notLeader' };
 
 /** The leader's response to the batch of session heartbeats with the id `batch`. */
 export interface TouchAck {
   readonly batch: number;
-  readonly answer: TouchAnswer;
+  readonly answer: TouchResponse;
 }
 
 export function encodeTouch(writer: FrameWriter, { batch, touches }: TouchBatch): void {

@@ -1,7 +1,7 @@
 import {
   encodeForwardReplies,
   encodeForwards,
-  type ForwardAnswer,
+  type ForwardResponse,
   type ForwardRequest,
 } from '../messages/forward-codec.js';
 import type { ForwardReply } from '../messages/forward-reply.js';
@@ -31,7 +31,7 @@ export class Forwarding {
   /** The number of writes that the peer forwarded to this server and that have no reply yet. */
   #serving = 0;
   #servingBytes = 0;
-  #answers: ForwardAnswer[] = [];
+  #answers: ForwardResponse[] = [];
 
   /**
    * @param frames - The outgoing connection, which carries both requests and replies.
@@ -67,7 +67,7 @@ export class Forwarding {
    * Completes forwarded writes with the peer's replies. Replies to unknown or timed-out requests
    * are ignored.
    */
-  onAnswers(answers: readonly ForwardAnswer[]): void {
+  onAnswers(answers: readonly ForwardResponse[]): void {
     for (const { request, reply } of answers) {
       const waiting = this.#waiting.get(request);
       if (waiting === undefined) continue;
@@ -157,7 +157,7 @@ export class Forwarding {
     this.#frames.flushSoon();
   }
 
-  #answer(answer: ForwardAnswer): void {
+  #answer(answer: ForwardResponse): void {
     if (this.#ended) return;
     this.#answers.push(answer);
     this.#frames.flushSoon();

@@ -4,7 +4,7 @@ import type { DigestMessage } from '../messages/digest-codec.js';
 import type { ForwardReply } from '../messages/forward-reply.js';
 import type { RemoteIdentity } from '../connection/handshake.js';
 import type { MemberReply, MemberRequest } from '../messages/member-request.js';
-import type { SessionTouch, TouchAnswer } from '../messages/touch-codec.js';
+import type { SessionTouch, TouchResponse } from '../messages/touch-codec.js';
 
 type ControlArguments = { [M in ControlMessage as M['case']]: [from: ServerId, value: M['value']] };
 
@@ -20,7 +20,7 @@ export interface PeerHandlerArguments extends ControlArguments {
    */
   forward: [from: ServerId, operation: Uint8Array, reply: (reply: ForwardReply) => void];
   /** A follower reports session heartbeats. Call `reply` once, or never if leadership is lost. */
-  touch: [from: ServerId, touches: readonly SessionTouch[], reply: (answer: TouchAnswer) => void];
+  touch: [from: ServerId, touches: readonly SessionTouch[], reply: (answer: TouchResponse) => void];
   /** The leader reports that these sessions have moved from this server to another one. */
   sessionsMoved: [from: ServerId, moved: readonly SessionTouch[]];
   /** A peer reports how many bytes of znode data it can hold. */

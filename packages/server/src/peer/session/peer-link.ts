@@ -3,7 +3,7 @@ import type { SessionTouch } from '../messages/touch-codec.js';
 import {
   decodeForwardReplies,
   decodeForwards,
-  type ForwardAnswer,
+  type ForwardResponse,
   type ForwardRequest,
 } from '../messages/forward-codec.js';
 import { FRAME } from '../frames/frame.js';
@@ -20,7 +20,7 @@ import { decodeMoved, decodeTouch, decodeTouchAck, type TouchAck, type TouchBatc
 export type LinkEvent =
   | { readonly kind: 'message'; readonly message: Message }
   | { readonly kind: 'forwards'; readonly requests: readonly ForwardRequest[] }
-  | { readonly kind: 'answers'; readonly answers: readonly ForwardAnswer[] }
+  | { readonly kind: 'answers'; readonly answers: readonly ForwardResponse[] }
   | { readonly kind: 'touch'; readonly touch: TouchBatch }
   | { readonly kind: 'touchAck'; readonly ack: TouchAck }
   | { readonly kind: 'moved'; readonly moved: readonly SessionTouch[] }

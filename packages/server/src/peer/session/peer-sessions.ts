@@ -1,7 +1,7 @@
 import { MEMBERS_MAX, type ServerId } from '@zkl/consensus';
 import type { FrameSocket } from '../connection/frame-socket.js';
 import type { IncomingPeer } from '../connection/handshake.js';
-import type { PeerDirectory } from '../known-peers.js';
+import type { KnownPeers } from '../known-peers.js';
 import { PeerError } from '../peer-error.js';
 import { PeerSession, type SessionContext } from './peer-session.js';
 
@@ -11,12 +11,12 @@ import { PeerSession, type SessionContext } from './peer-session.js';
  * new server replays old lists that lack the current leader.
  */
 export class PeerSessions {
-  readonly #directory: PeerDirectory;
+  readonly #directory: KnownPeers;
   readonly #context: SessionContext;
   readonly #sessions = new Map<ServerId, PeerSession>();
   readonly #stopping = new Set<Promise<void>>();
 
-  constructor(directory: PeerDirectory, context: SessionContext) {
+  constructor(directory: KnownPeers, context: SessionContext) {
     this.#directory = directory;
     this.#context = context;
   }

@@ -10,7 +10,7 @@ import {
   encodeTouch,
   encodeTouchAck,
   TOUCHES_MAX,
-  type TouchAnswer,
+  type TouchResponse,
 } from '../messages/touch-codec.js';
 import type { TouchReply } from './touch-exchange.js';
 
@@ -53,7 +53,7 @@ describe('touches between servers', () => {
 
   it('are lost with the links: no answer comes that could be built on', async () => {
     const { cluster, events } = await start();
-    const answers: ((answer: TouchAnswer) => void)[] = [];
+    const answers: ((answer: TouchResponse) => void)[] = [];
     cluster.get(2).transport.on('touch', (_from, _touches, reply) => void answers.push(reply));
     const replies: TouchReply[] = [];
     cluster.get(1).transport.touch(2, [touchOf(1)], (reply) => replies.push(reply));

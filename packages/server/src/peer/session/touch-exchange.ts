@@ -5,7 +5,7 @@ import {
   encodeTouchAck,
   type SessionTouch,
   type TouchAck,
-  type TouchAnswer,
+  type TouchResponse,
   type TouchBatch,
 } from '../messages/touch-codec.js';
 
@@ -13,7 +13,7 @@ import {
  * The outcome of a batch of session heartbeats: the leader's response, or `lost` if the leader
  * disconnected before responding.
  */
-export type TouchReply = TouchAnswer | { readonly kind: 'lost' };
+export type TouchReply = TouchResponse | { readonly kind: 'lost' };
 
 /**
  * Exchanges batches of session heartbeats (touches) with one peer, and matches responses to
@@ -51,7 +51,7 @@ export class TouchExchange {
    */
   onTouch(
     { batch, touches }: TouchBatch,
-    serve: (touches: readonly SessionTouch[], reply: (answer: TouchAnswer) => void) => void,
+    serve: (touches: readonly SessionTouch[], reply: (answer: TouchResponse) => void) => void,
   ): void {
     serve(touches, (answer) => {
       if (this.#ended) return;

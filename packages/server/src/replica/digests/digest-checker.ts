@@ -252,6 +252,6 @@ export class DigestChecker {
 }
 
 /** Whether a server's state has diverged, or may have, so that an operator should look at it. */
-export function isTroubled({ verdict }: StateMemory): boolean {
+export function mayHaveDiverged({ verdict }: StateMemory): boolean {
   return verdict === 'differs' || verdict === 'undecided';
 }

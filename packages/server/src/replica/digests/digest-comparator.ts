@@ -27,7 +27,7 @@ export interface ComparedPeer {
 }
 
 /** A server's digest at one zxid. */
-export interface DigestAnswer {
+export interface DigestResponse {
   readonly zxid: StatePoint['zxid'];
   /** Undefined if the server has no digest for that zxid. */
   readonly digest: string | undefined;
@@ -97,7 +97,7 @@ export class DigestComparator {
   /** The voters that lack a complete log or a digest, with the step at which that began. */
   #missing = new Map<ServerId, number>();
   #hasSteppedDown = false;
-  readonly #answers = new Map<ServerId, DigestAnswer>();
+  readonly #answers = new Map<ServerId, DigestResponse>();
   /**
    * The servers that differed in the previous round. A server must differ twice in a row to get an
    * order.
@@ -135,7 +135,7 @@ export class DigestComparator {
    * Records a follower's digest. An answer that says whether it is from a witness is not replaced
    * by one that does not, because a follower sends both.
    */
-  onAnswer(from: ServerId, answer: DigestAnswer): void {
+  onAnswer(from: ServerId, answer: DigestResponse): void {
     if (this.#point === undefined || compareZxid(answer.zxid, this.#point.zxid) !== 0) return;
     if (answer.isWitness !== undefined || this.#answers.get(from)?.isWitness === undefined)
       this.#answers.set(from, answer);

@@ -8,7 +8,7 @@ import { MemberReports } from './member-reports.js';
 import { MemberRequests } from './member-requests.js';
 import { MembersController, type MembersControllerDependencies } from './members-controller.js';
 import { OwnMembership, type AnnouncementMemory } from './own-membership.js';
-import { OwnVote } from './voter-readiness.js';
+import { VoterReadiness } from './voter-readiness.js';
 
 /** The components that change the member list, and that react to it. */
 export interface MemberComponents {
@@ -16,7 +16,7 @@ export interface MemberComponents {
   readonly requests: MemberRequests;
   readonly own: OwnMembership;
   readonly incarnations: DataIncarnations;
-  readonly vote: OwnVote;
+  readonly vote: VoterReadiness;
   readonly reports: MemberReports;
 }
 
@@ -43,7 +43,7 @@ export function composeMembers(
   });
   const reports = new MemberReports(core, dependencies.dataBytesMax);
   const controller = new MembersController({ ...core, ...dependencies, incarnations, reports });
-  const vote = new OwnVote(core, reports, () => controller.promotionObstacle(membership.selfId));
+  const vote = new VoterReadiness(core, reports, () => controller.promotionObstacle(membership.selfId));
   const requests = new MemberRequests(core, controller);
   const own = new OwnMembership({ ...core, ...dependencies, requests });
   transport.on('memberRequest', (from, request, reply) => void requests.onRequest(from, request).then(reply));

@@ -2,7 +2,7 @@ import { create } from '@bufbuild/protobuf';
 import type { ServerId } from '@zkl/consensus';
 import { peerV1 } from '@zkl/protocol';
 import type { ReplicaCore } from '../replica-core.js';
-import { countingIds } from './synced-members.js';
+import { syncedMemberIds } from './synced-members.js';
 
 /** What only a member itself knows about its fitness to vote. */
 export interface FitnessReport {
@@ -42,10 +42,12 @@ export class MemberReports {
     return report?.incarnation === transport.incarnationOf(id) ? report : undefined;
   }
 
-  /** The servers on which a quorum can rely: `countingIds` without those that have withdrawn. */
+  /**
+   * The servers on which a quorum can rely: `syncedMemberIds` without those that have withdrawn.
+   */
   get healthyIds(): ServerId[] {
     const { membership, node } = this.#core;
-    return countingIds(node.status, membership.selfId).filter((id) => this.of(id)?.withdrawn !== true);
+    return syncedMemberIds(node.status, membership.selfId).filter((id) => this.of(id)?.withdrawn !== true);
   }
 
   /** Whether the server has announced its stop, and has not been seen running again. */

@@ -1,6 +1,6 @@
 import type { ServerId } from '@zkl/consensus';
 import type { ReplicaCore } from '../replica-core.js';
-import { countingIds } from './synced-members.js';
+import { syncedMemberIds } from './synced-members.js';
 import type { MemberReports } from './member-reports.js';
 import type { MemberState } from './plan-voters.js';
 
@@ -37,7 +37,7 @@ export class MemberStates {
     const { membership, node, transport, reports, options } = this.#sources;
     const { selfId, voters } = membership;
     const nowMs = performance.now();
-    const counting = countingIds(node.status, selfId);
+    const counting = syncedMemberIds(node.status, selfId);
     const withdrawn = counting.filter((id) => reports.of(id)?.withdrawn === true);
     const healthy = counting.filter((id) => !withdrawn.includes(id));
     this.#countingSinceMs = new Map(healthy.map((id) => [id, this.#countingSinceMs.get(id) ?? nowMs]));

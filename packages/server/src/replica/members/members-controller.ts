@@ -10,7 +10,7 @@ import type { FeatureLevels } from '../feature-levels/feature-levels.js';
 import type { ForeignData } from '../identity/foreign-data.js';
 import { levelNeededMessage } from '../feature-levels/level-gate.js';
 import type { Protections } from './required-protections.js';
-import { countingIds } from './synced-members.js';
+import { syncedMemberIds } from './synced-members.js';
 import type { DataIncarnations } from './data-incarnations.js';
 import { refusalOfGrowth } from './lone-bootstrap.js';
 import { MemberStates, type MemberStateSources } from './member-states.js';
@@ -303,7 +303,7 @@ export class MembersController {
     const { membership, node, options, foreign } = this.#dependencies;
     const { selfId, ids, voters } = membership;
     if (foreign.isRestoreAbandoned) return voters;
-    const counting = countingIds(node.status, selfId).filter((id) => ids.includes(id));
+    const counting = syncedMemberIds(node.status, selfId).filter((id) => ids.includes(id));
     const nowMs = performance.now();
     this.#majoritySinceMs = 2 * counting.length > ids.length ? (this.#majoritySinceMs ?? nowMs) : undefined;
     const waitedMs = nowMs - (this.#majoritySinceMs ?? nowMs);

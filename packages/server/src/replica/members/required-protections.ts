@@ -2,7 +2,7 @@ import type { ServerId } from '@zkl/consensus';
 import type { ServerOptions } from '../../options/resolve-options.js';
 import type { ClusterView } from '../cluster-view.js';
 import { hexOf } from '../generate-ids.js';
-import { countingIds } from './synced-members.js';
+import { syncedMemberIds } from './synced-members.js';
 import type { ReplicaCore } from '../replica-core.js';
 
 const [OFF, OPTIONAL, REQUIRED] = [0, 1, 2];
@@ -133,7 +133,7 @@ export class Protections {
     // Clients prefer the leader, and would keep returning to one that rejects them.
     const isStricterVoter = (id: ServerId): boolean =>
       membership.voters.includes(id) && (this.#reports.get(id) ?? '') > own;
-    const successor = countingIds(node.status, membership.selfId).find(isStricterVoter);
+    const successor = syncedMemberIds(node.status, membership.selfId).find(isStricterVoter);
     if (successor !== undefined) void node.transferLeadership(successor).catch(() => undefined);
   }
 }

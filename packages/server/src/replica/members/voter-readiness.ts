@@ -9,7 +9,7 @@ const CHECK_EVERY_MS = 20;
  * could take a vote, and a voter that stops waits until the leader has given its vote to such a
  * server. The leader's side is in `plan-voters.ts`.
  */
-export class OwnVote {
+export class VoterReadiness {
   readonly #core: ReplicaCore;
   readonly #reports: MemberReports;
   /** The leader's last reason against a promotion. Empty if it had none. */

@@ -19,7 +19,7 @@ import { Permit, type PermitIssuer } from './permit.js';
 import { Policy } from './policy.js';
 import { logWarnings, statusOf, type PolicyStatus } from './policy-status.js';
 import { Refusals } from './refusals.js';
-import { SignedTokens } from './jwt-verifier.js';
+import { JwtVerifier } from './jwt-verifier.js';
 import { bearerOf, looksSigned, readToken, type PresentedToken } from './bearer-tokens.js';
 
 /** A socket, or the proxy that node:http2 exposes instead of one. */
@@ -125,10 +125,10 @@ export class AccessControl implements PermitIssuer {
     }).value;
   }
 
-  #watchKeys(files: WatchedFiles): SignedTokens | undefined {
+  #watchKeys(files: WatchedFiles): JwtVerifier | undefined {
     const { jwksFile: file, jwtIssuer, jwtAudience } = this.#options.auth;
     if (file === undefined || jwtIssuer === undefined || jwtAudience === undefined) return undefined;
-    const signed = new SignedTokens(jwtIssuer, jwtAudience);
+    const signed = new JwtVerifier(jwtIssuer, jwtAudience);
     const take = ({ keys, warning }: KeySet): void => {
       signed.setKeys(keys);
       if (warning !== undefined) this.#logger.warn({ event: 'jwks_keys_unusable' }, warning);

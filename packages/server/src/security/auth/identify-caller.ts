@@ -2,7 +2,7 @@ import type { SocketSecurity } from '../tls/socket-security.js';
 import { isLoopback } from '../../options/members.js';
 import { ANYONE, type Caller } from './caller.js';
 import type { Policy } from './policy.js';
-import { CLOCK_TOLERANCE_MS, NO_KEY, EXPIRED, quoteClaim, type SignedTokens } from './jwt-verifier.js';
+import { CLOCK_TOLERANCE_MS, NO_KEY, EXPIRED, quoteClaim, type JwtVerifier } from './jwt-verifier.js';
 import type { PresentedToken } from './bearer-tokens.js';
 
 /**
@@ -21,7 +21,7 @@ export interface Origin extends SocketSecurity {
  */
 export interface Trust {
   readonly policy: Policy;
-  readonly signed: SignedTokens | undefined;
+  readonly signed: JwtVerifier | undefined;
 }
 
 /** The result of authenticating a client's credentials against one version of the policy. */

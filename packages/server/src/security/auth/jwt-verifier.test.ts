@@ -1,6 +1,6 @@
 import { exportJWK, generateKeyPair, SignJWT, UnsecuredJWT } from 'jose';
 import { expect, it } from 'vitest';
-import { NO_KEY, quoteClaim, SignedTokens } from './jwt-verifier.js';
+import { NO_KEY, quoteClaim, JwtVerifier } from './jwt-verifier.js';
 
 const now = Math.floor(Date.now() / 1_000);
 const CLAIMS = { iss: 'issuer', aud: 'zkl', sub: 'billing', iat: now, exp: now + 3_600 };
@@ -14,7 +14,7 @@ async function createKey(fingerprint: string) {
 
 async function setUp() {
   const [first, second] = [await createKey('first'), await createKey('second')];
-  const tokens = new SignedTokens('issuer', 'zkl');
+  const tokens = new JwtVerifier('issuer', 'zkl');
   tokens.setKeys([first, second]);
   return { first, second, tokens, check: (text: string) => tokens.check(text, text) };
 }
@@ -70,7 +70,7 @@ it('skips a key for another algorithm', async () => {
 });
 
 it('refuses at once while too many JWTs of one address wait', async () => {
-  const tokens = new SignedTokens('issuer', 'zkl');
+  const tokens = new JwtVerifier('issuer', 'zkl');
   const checks = Array.from({ length: 513 }, (_, at) => tokens.check('a.b.c', `${at}`));
   expect(checks.pop()).toHaveProperty('problem', expect.stringContaining('try again'));
   expect(await checks.pop()).toEqual({ by: 'jwt', problem: NO_KEY });

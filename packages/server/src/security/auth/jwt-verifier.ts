@@ -24,7 +24,7 @@ const CLAIMS_MISSING = 'A JWT must have a subject (sub) and an expiration time (
 export const importJose = (): Promise<typeof Jose> => import('jose');
 
 /** Verifies JSON Web Tokens, and caches the valid ones. */
-export class SignedTokens {
+export class JwtVerifier {
   readonly #expected: { readonly issuer: string; readonly audience: string };
   /** Verified tokens and verifications in progress, both keyed by the hash of the token. */
   readonly #remembered = new Map<string, PresentedToken>();

@@ -8,7 +8,7 @@ import { NEEDS } from './required-rights.js';
 import { Permit } from './permit.js';
 import { Policy } from './policy.js';
 import { Refusals } from './refusals.js';
-import { CLOCK_TOLERANCE_MS, SignedTokens } from './jwt-verifier.js';
+import { CLOCK_TOLERANCE_MS, JwtVerifier } from './jwt-verifier.js';
 import { readToken, type PresentedToken } from './bearer-tokens.js';
 
 beforeEach(() => void vi.useFakeTimers({ now: 1_000_000 }));
@@ -34,7 +34,7 @@ function trustOf(names: string[], enforce = true): Trust {
     ],
     cluster: [],
   });
-  const signed = new SignedTokens('issuer', 'audience');
+  const signed = new JwtVerifier('issuer', 'audience');
   signed.setKeys([{ fingerprint: 'key', jwk: {} }]);
   return { policy, signed };
 }

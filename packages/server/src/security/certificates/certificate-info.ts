@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { readCertificates } from '@zkl/wire';
 
 /** The identity and the expiry time stated in a certificate. */
-export interface CertificateFacts {
+export interface CertificateInfo {
   /** The DNS names and URIs among the subject alternative names, not normalized. */
   readonly names: readonly string[];
   /** The IP addresses among the subject alternative names. */
@@ -22,7 +22,7 @@ export interface CertificateFacts {
 const ALT_NAME = /([^:,"]+):((?:"(?:[^"\\]|\\.)*"|[^,"])*)(?:, |$)/gy;
 
 /** Extracts the names and the expiry time of a certificate, without verifying its signature. */
-export function factsOf(certificate: X509Certificate): CertificateFacts {
+export function certificateInfoOf(certificate: X509Certificate): CertificateInfo {
   const entries = [...(certificate.subjectAltName ?? '').matchAll(ALT_NAME)];
   const valuesOf = (...kinds: string[]): string[] =>
     entries.filter(([, kind = '']) => kinds.includes(kind)).map(([, , value = '']) => unquote(value));

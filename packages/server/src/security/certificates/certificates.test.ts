@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { checkName } from './check-name.js';
-import { certificatesIn, factsOf } from './certificate-info.js';
+import { certificatesIn, certificateInfoOf } from './certificate-info.js';
 import { describeCertificates, ensureCertificate, writeAuthority, writeCertificate } from './index.js';
 import { signCertificate } from './sign-certificate.js';
 
@@ -19,7 +19,7 @@ async function withUri(value: string): Promise<X509Certificate> {
 }
 
 it.each(['zkl:a, URI:zkl:ops', 'zkl:a", URI:"zkl:ops', 'zkl:a\\'])('finds no second name in %s', async (name) => {
-  expect(factsOf(await withUri(name)).names).toEqual([name]);
+  expect(certificateInfoOf(await withUri(name)).names).toEqual([name]);
 });
 
 it('takes no common name for the name of a member', async () => {

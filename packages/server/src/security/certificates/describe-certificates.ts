@@ -1,7 +1,7 @@
 import { pemText } from '@zkl/wire';
 import { readTextFile } from '../../base/files/read-text-file.js';
 import { CertificateError } from './certificate-error.js';
-import { certificatesIn, factsOf, hasUse } from './certificate-info.js';
+import { certificatesIn, certificateInfoOf, hasUse } from './certificate-info.js';
 
 /** A summary of a certificate for display. */
 export interface CertificateDescription {
@@ -24,7 +24,7 @@ export interface CertificateDescription {
 export async function describeCertificates(file: string): Promise<CertificateDescription[]> {
   try {
     return certificatesIn(await readTextFile('certificate', file, pemText), file).map((certificate) => {
-      const { names, addresses, expiresAtMs } = factsOf(certificate);
+      const { names, addresses, expiresAtMs } = certificateInfoOf(certificate);
       const uses = (['server', 'client'] as const).filter((use) => hasUse(certificate, use));
       return {
         subject: inOneLine(certificate.subject),

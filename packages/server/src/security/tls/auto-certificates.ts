@@ -30,11 +30,18 @@ export async function withAutoCertificates(
   const store = await openStore().catch((error: unknown) => {
     throw toServerError(error);
   });
-  const folder = folderOf(options);
+  const directory = folderOf(options);
   try {
-    const authority = await ensureAuthority(folder);
+    const authority = await ensureAuthority(directory);
     const names = namesOf(options);
-    const own = await ensureCertificate({ folder, authority, use: 'server', names, fileName: 'server', days: DAYS });
+    const own = await ensureCertificate({
+      folder: directory,
+      authority,
+      use: 'server',
+      names,
+      fileName: 'server',
+      days: DAYS,
+    });
     return { ...options, tls: { ...options.tls, ...own, caFile: options.tls.caFile ?? authority.certFile } };
   } catch (cause) {
     throw new ServerError('DATA_FOLDER_UNUSABLE', `tls.mode auto: ${(cause as Error).message}`, { cause });

@@ -1,11 +1,11 @@
 import type { TLSSocket } from 'node:tls';
-import type { CertificateFacts } from '../certificates/certificate-info.js';
+import type { CertificateInfo } from '../certificates/certificate-info.js';
 
 /** The result of a connection's TLS handshake. It is fixed for the lifetime of the connection. */
 export interface SocketSecurity {
   readonly encrypted: boolean;
   /** The client's certificate, if it presented one. It has been verified against `tls.caFile`. */
-  readonly certificate: CertificateFacts | undefined;
+  readonly certificate: CertificateInfo | undefined;
   /** The same certificate in DER. The socket's own can change by renegotiation, unverified. */
   readonly der?: Buffer | undefined;
 }
@@ -40,6 +40,6 @@ export function securityOf(socket: object | undefined): SocketSecurity {
  * Records a successful handshake on the socket. Only `TlsAcceptor` may call this, after it has
  * verified the certificate.
  */
-export function markSecure(socket: TLSSocket, certificate: CertificateFacts | undefined, der?: Buffer): void {
+export function markSecure(socket: TLSSocket, certificate: CertificateInfo | undefined, der?: Buffer): void {
   (socket as Marked)[SECURITY] = { encrypted: true, certificate, der };
 }

@@ -1,7 +1,7 @@
 import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { createServer, type Server, type TlsOptions, type TLSSocket } from 'node:tls';
-import { factsOf, hasUse } from '../certificates/certificate-info.js';
+import { certificateInfoOf, hasUse } from '../certificates/certificate-info.js';
 import { whenFirstRecord } from './first-record.js';
 import { HandshakeQueue } from './handshake-queue.js';
 import { markSecure } from './socket-security.js';
@@ -182,7 +182,7 @@ export function verifyRemote(secure: TLSSocket, { role, certificates }: TlsAccep
   } else if (role === 'server' && !hasUse(certificate, 'server')) {
     return 'The connecting server presented a client-only certificate: it needs both serverAuth and clientAuth.';
   }
-  markSecure(secure, certificate && factsOf(certificate), certificate?.raw);
+  markSecure(secure, certificate && certificateInfoOf(certificate), certificate?.raw);
   return undefined;
 }
 

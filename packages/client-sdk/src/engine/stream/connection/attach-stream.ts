@@ -1,7 +1,7 @@
 import { create, toBinary } from '@bufbuild/protobuf';
 import { AttachRequestSchema, AttachResponseSchema, SessionService } from '@zkl/protocol/lean';
 import { decodeReplies, encodeBytesField, ERROR_CODES_EDITION, onlyBytesField } from '@zkl/wire';
-import { decodeAnswer, garbled } from '../../../transport/channel/call-results.js';
+import { decodeResponse, garbled } from '../../../transport/channel/call-results.js';
 import {
   canStream,
   type Channel,
@@ -15,7 +15,7 @@ import {
   type SessionStreamEnd,
   type SessionStreamListener,
 } from './session-stream.js';
-import { StreamTurns } from './stream-lock-waiters.js';
+import { StreamLockWaiters } from './stream-lock-waiters.js';
 
 /**
  * The field numbers of `AttachRequest.operations` and `AttachResponse.replies`. Nearly every
@@ -65,8 +65,8 @@ export class AttachStream implements SessionStream {
     this.#stream.defer(callback);
   }
 
-  createTurns(...callbacks: ConstructorParameters<typeof StreamTurns>): StreamTurns {
-    return new StreamTurns(...callbacks);
+  createTurns(...callbacks: ConstructorParameters<typeof StreamLockWaiters>): StreamLockWaiters {
+    return new StreamLockWaiters(...callbacks);
   }
 
   afterInput(callback: () => void): void {
@@ -82,7 +82,7 @@ export class AttachStream implements SessionStream {
     if (this.#ended) return;
     const onlyReplies = this.#welcomed ? onlyBytesField(REPLIES_FIELD, message) : undefined;
     if (onlyReplies !== undefined) return this.#onReplies(onlyReplies);
-    const response = decodeAnswer(AttachResponseSchema, message);
+    const response = decodeResponse(AttachResponseSchema, message);
     if (response.kind !== 'answer') return this.#end(response);
     const { welcome, leader, events, replies, pong, goodbye } = response.message;
     if (!this.#welcomed && goodbye === undefined) {

@@ -6,7 +6,7 @@ import {
   type AttachResponse,
   type ExchangeRequest,
 } from '@zkl/protocol/lean';
-import { decodeAnswer } from '../../../transport/channel/call-results.js';
+import { decodeResponse } from '../../../transport/channel/call-results.js';
 import type { Channel, StreamEnd } from '../../../transport/channel/channel.js';
 
 /**
@@ -25,7 +25,7 @@ export function exchangeOverStream(
   }
   const stream = channel.openStream(SessionService.method.exchange as unknown as DescMethodBiDiStreaming, {
     onMessage: (message) => {
-      const response = decodeAnswer(AttachResponseSchema, message);
+      const response = decodeResponse(AttachResponseSchema, message);
       if (response.kind === 'answer') return onResponse(response.message);
       stream.close();
       return onEnd(response);

@@ -11,7 +11,7 @@ import type { ExchangeDependencies } from './exchange-stream.js';
 import type { PipelineSession } from '../pipeline-session.js';
 import type { SeenZxid } from '../seen-zxid.js';
 import type { SharedWindow } from '../shared-window.js';
-import type { Rounds } from '../../cluster/retry-rounds.js';
+import type { RetryRounds } from '../../cluster/retry-rounds.js';
 import type { ClientActivity } from '../pipeline-progress.js';
 
 /** The client state that a stream connection needs. */
@@ -82,7 +82,7 @@ export interface StreamConnectionEvents extends ExchangeDependencies {
   /** The connection has changed from streams to requests. It has never sent an operation. */
   onFallback(): void;
   /** A new stream is about to be opened, if one is wanted. `rounds` has the failures so far. */
-  onRetry(rounds: Pick<Rounds, 'problem' | 'pauses'>): void;
+  onRetry(rounds: Pick<RetryRounds, 'problem' | 'pauses'>): void;
   /** Too many responses were invalid. */
   onGarbled(failure: Failure & { kind: 'garbled' }, address: string): void;
   /** Whether a response is currently awaited. */

@@ -9,7 +9,7 @@ import type {
 } from '@zkl/protocol/lean';
 import type { Reply } from '@zkl/wire';
 import type { StreamEnd } from '../../../transport/channel/channel.js';
-import type { StreamTurns } from './stream-lock-waiters.js';
+import type { StreamLockWaiters } from './stream-lock-waiters.js';
 
 /** The version of the binary layout of operations and replies that this client uses. */
 export const LAYOUT = 1;
@@ -49,7 +49,7 @@ export interface SessionStream {
   /** Runs the callback at the end of this event loop iteration. */
   defer(callback: () => void): void;
   /** Absent if the stream ends with its last reply, as an `Exchange` request does. */
-  createTurns?(...callbacks: ConstructorParameters<typeof StreamTurns>): StreamTurns;
+  createTurns?(...callbacks: ConstructorParameters<typeof StreamLockWaiters>): StreamLockWaiters;
   /**
    * Runs the callback after pending input is processed, which matters if the process was paused.
    */

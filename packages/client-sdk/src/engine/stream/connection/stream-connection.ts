@@ -1,7 +1,7 @@
 import { Outcome, type AttachWelcome, type ResponseHeader } from '@zkl/protocol/lean';
 import {
   isTlsFailure,
-  isToldAtOnce,
+  failsFast,
   otherHistoryRefusal,
   tooOldRefusal,
   type Failure,
@@ -9,13 +9,13 @@ import {
 } from '../../../transport/errors/call-failure.js';
 import { Liveness } from '../../cluster/liveness.js';
 import type { Refusal } from '../../../transport/channel/channel.js';
-import { Rounds } from '../../cluster/retry-rounds.js';
-import { Pause } from '../../cluster/backoff-timer.js';
+import { RetryRounds } from '../../cluster/retry-rounds.js';
+import { BackoffTimer } from '../../cluster/backoff-timer.js';
 import type { Endpoint } from '../../cluster/endpoint.js';
 import type { ServerConnection } from '../../cluster/server-connection.js';
-import type { TokenAnswer } from '../../../transport/credentials/token-source.js';
+import type { TokenResult } from '../../../transport/credentials/token-source.js';
 import { ExchangeStream } from './exchange-stream.js';
-import { whyNotLetIn } from '../operation-errors.js';
+import { authRefusalOf } from '../operation-errors.js';
 import type { StreamConnectionEvents, StreamConnectionDependencies } from './pipeline-dependencies.js';
 import { shouldMoveToLeader } from './leader-affinity.js';
 import type { Origin } from '../../shared/operation.js';
@@ -36,7 +36,7 @@ const TRANSFER_GAP_MS = 1_000;
 export class StreamConnection {
   readonly #dependencies: StreamConnectionDependencies;
   readonly #events: StreamConnectionEvents;
-  #rounds: Rounds;
+  #rounds: RetryRounds;
   #state: 'idle' | 'finding' | 'opening' | 'open' | 'pausing' | 'closed' = 'idle';
   #stream: SessionStream | undefined;
   #endpoint: Endpoint | undefined;
@@ -51,13 +51,13 @@ export class StreamConnection {
   #changes = 0;
   /** When the last move ended. Infinity until then, or slow handshakes would move it forever. */
   #movedAtMs = Number.NEGATIVE_INFINITY;
-  readonly #pausing = new Pause(() => {
+  readonly #pausing = new BackoffTimer(() => {
     this.#state = 'idle';
     this.#connectIfWanted();
   });
   #silenceTimer: ReturnType<typeof setTimeout> | undefined;
   /** What the stream was opened with. */
-  #token: TokenAnswer | undefined;
+  #token: TokenResult | undefined;
   #stopRenewal: (() => void) | undefined;
   /** The stream's server and the current leader, which can change while the stream is open. */
   origin: Origin = { serverId: 0, leaderId: 0 };
@@ -66,7 +66,7 @@ export class StreamConnection {
     this.#dependencies = dependencies;
     this.#events = events;
     this.#byRequests = dependencies.beginsWithRequests;
-    this.#rounds = new Rounds(dependencies.router);
+    this.#rounds = new RetryRounds(dependencies.router);
   }
 
   /** The stream, once it is open. */
@@ -81,7 +81,7 @@ export class StreamConnection {
   }
 
   /** Whether the stream is on the leader (or pinned server), or no better server is known. */
-  get isWellPlaced(): boolean {
+  get isOnPreferredServer(): boolean {
     if (this.#dependencies.route().kind === 'server') return this.#endpoint?.serverId === this.pinned;
     return performance.now() - this.#movedAtMs < MOVE_PAUSE_MS || !shouldMoveToLeader(this.#dependencies, this.origin);
   }
@@ -103,7 +103,7 @@ export class StreamConnection {
   }
 
   /** Opens a stream unless one is open or opening. Shortens a backoff to `withinMs`. */
-  want(withinMs = Number.POSITIVE_INFINITY): void {
+  ensureOpen(withinMs = Number.POSITIVE_INFINITY): void {
     if (this.#state === 'idle') this.#connect();
     else if (this.#state === 'pausing') this.#pausing.endWithin(withinMs);
     this.armSilence();
@@ -112,7 +112,7 @@ export class StreamConnection {
   /** Resets the backoff after a successful reply. */
   served(): void {
     if (this.#rounds.pauses === 0 && this.#rounds.problem === undefined) return;
-    this.#rounds = new Rounds(this.#dependencies.router);
+    this.#rounds = new RetryRounds(this.#dependencies.router);
     this.#endpoint?.succeeded();
   }
 
@@ -127,7 +127,7 @@ export class StreamConnection {
   /** Replaces a working stream on the same server, since others might be unreachable. */
   reopen(): void {
     const endpoint = this.#endpoint;
-    if (endpoint === undefined || !this.isWellPlaced) return this.move(true);
+    if (endpoint === undefined || !this.isOnPreferredServer) return this.move(true);
     this.#drop(true);
     if (this.#state === 'idle' && this.#events.isWanted()) this.#openAt(endpoint);
   }
@@ -216,7 +216,7 @@ export class StreamConnection {
       // A client that was accepted before keeps retrying for a while: it may have a lock to
       // release.
       const isShutOut = this.#rounds.isShutOutFor(this.#isNewClient ? 0 : this.#dependencies.options.timeoutMs);
-      const isTold = isToldAtOnce(failure, isShutOut) || (!this.#everOpen && this.#rounds.isAllTls(failure));
+      const isTold = failsFast(failure, isShutOut) || (!this.#everOpen && this.#rounds.isAllTls(failure));
       if (isTold && failure.detail !== undefined) this.#events.onRefused(failure.detail, address);
       this.#pause();
     } else this.#openAt(endpoint);
@@ -233,7 +233,7 @@ export class StreamConnection {
     };
     this.#dependencies.learnMembers().then(goOn, (error: unknown) => {
       // Report the auth error, or a refused client would only see "server not found".
-      const detail = this.#isNewClient && whyNotLetIn(error);
+      const detail = this.#isNewClient && authRefusalOf(error);
       if (detail) this.#events.onRefused(detail, 'the cluster');
       goOn();
     });
@@ -320,7 +320,7 @@ export class StreamConnection {
       this.#stopRenewal = tokens?.renew(this.#token, welcome.tokenHoldsMs, () => this.reopen());
     }
     this.#dependencies.onView(endpoint, header);
-    if (this.#dependencies.route().kind === 'leader' && !this.isWellPlaced) return this.move();
+    if (this.#dependencies.route().kind === 'leader' && !this.isOnPreferredServer) return this.move();
     this.#followsMembers = false;
     this.#events.onOpen(welcome);
   }

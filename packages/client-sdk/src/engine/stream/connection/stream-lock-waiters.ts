@@ -7,7 +7,7 @@ export type Turn = Promise<TurnReply | undefined>;
  * The `awaitTurn` operations of one stream. They are not resent on the next stream: their callers
  * fall back to watches instead.
  */
-export class StreamTurns {
+export class StreamLockWaiters {
   readonly #send: (operation: StreamOperation, onReply: (reply: Reply) => void) => void;
   readonly #onWaiting: () => void;
   readonly #waiting = new Map<number, (reply: TurnReply | undefined) => void>();

@@ -36,9 +36,9 @@ class Watches {
     return this.owners.map(({ place }) => this.run.handedOut(place));
   }
 
-  tell(zxid: bigint): string[] {
+  dispatch(zxid: bigint): string[] {
     this.lines.length = 0;
-    this.run.tell(event(zxid), zxid);
+    this.run.dispatch(event(zxid), zxid);
     return this.lines;
   }
 }
@@ -47,8 +47,8 @@ describe('a run of listeners', () => {
   it('calls each with each event, in order', () => {
     const watches = new Watches();
     for (const name of ['a', 'b', 'c']) watches.add(name);
-    expect(watches.tell(2n)).toEqual(['a 2', 'b 2', 'c 2']);
-    expect(watches.tell(3n)).toEqual(['a 3', 'b 3', 'c 3']);
+    expect(watches.dispatch(2n)).toEqual(['a 2', 'b 2', 'c 2']);
+    expect(watches.dispatch(3n)).toEqual(['a 3', 'b 3', 'c 3']);
   });
 
   it('takes only those in who have come to the same place', () => {
@@ -63,7 +63,7 @@ describe('a run of listeners', () => {
     const watches = new Watches();
     const seen: bigint[][] = [];
     for (const name of ['a', 'b', 'c']) watches.add(name, () => void seen.push(watches.handedOut()));
-    watches.tell(2n);
+    watches.dispatch(2n);
     expect(seen).toEqual([
       [2n, 1n, 1n],
       [2n, 2n, 1n],
@@ -79,8 +79,8 @@ describe('a run of listeners', () => {
     watches.add('a', () => Promise.resolve());
     watches.add('b', () => 5);
     watches.add('c', () => null);
-    expect(watches.tell(2n)).toEqual(['a 2', 'a alone at 2 in its call', 'a answered later', 'b 2', 'c 2']);
-    expect(watches.tell(3n)).toEqual(['b 3', 'c 3']);
+    expect(watches.dispatch(2n)).toEqual(['a 2', 'a alone at 2 in its call', 'a answered later', 'b 2', 'c 2']);
+    expect(watches.dispatch(3n)).toEqual(['b 3', 'c 3']);
   });
 
   it('lets go of one that throws, and tells all the others', () => {
@@ -90,8 +90,8 @@ describe('a run of listeners', () => {
       throw new Error('mine');
     });
     watches.add('c');
-    expect(watches.tell(2n)).toEqual(['a 2', 'b 2', 'b alone at 2 in its call', 'b threw mine', 'c 2']);
-    expect(watches.tell(3n)).toEqual(['a 3', 'c 3']);
+    expect(watches.dispatch(2n)).toEqual(['a 2', 'b 2', 'b alone at 2 in its call', 'b threw mine', 'c 2']);
+    expect(watches.dispatch(3n)).toEqual(['a 3', 'c 3']);
   });
 
   it('lets a listener take out itself, one before it, and one after it, each with what it was told', () => {
@@ -102,7 +102,7 @@ describe('a run of listeners', () => {
     });
     watches.add('c');
     watches.add('d');
-    expect(watches.tell(2n)).toEqual([
+    expect(watches.dispatch(2n)).toEqual([
       'a 2',
       'b 2',
       'b alone at 2 in its call',
@@ -111,7 +111,7 @@ describe('a run of listeners', () => {
       'b answered undefined',
       'd 2',
     ]);
-    expect(watches.tell(3n)).toEqual(['d 3']);
+    expect(watches.dispatch(3n)).toEqual(['d 3']);
     expect(watches.run.size).toBe(1);
   });
 
@@ -119,7 +119,7 @@ describe('a run of listeners', () => {
     const watches = new Watches();
     const added: boolean[] = [];
     watches.add('a', () => void added.push(watches.add('b', undefined, 2n)));
-    expect(watches.tell(2n)).toEqual(['a 2']);
+    expect(watches.dispatch(2n)).toEqual(['a 2']);
     expect(added).toEqual([false]);
   });
 
@@ -128,18 +128,18 @@ describe('a run of listeners', () => {
     for (let name = 0; name < 100; name += 1) watches.add(String(name));
     for (let index = 0; index < 100; index += 1) if (index % 10 !== 3) watches.run.remove(watches.placeOf(index));
     const stayed = ['3', '13', '23', '33', '43', '53', '63', '73', '83', '93'];
-    expect(watches.tell(2n)).toEqual(stayed.map((name) => `${name} 2`));
+    expect(watches.dispatch(2n)).toEqual(stayed.map((name) => `${name} 2`));
     expect(stayed.map((name) => watches.run.handedOut(watches.placeOf(Number(name))))).toEqual(stayed.map(() => 2n));
   });
 
   it('lets all go', () => {
     const watches = new Watches();
     for (let name = 0; name < 5; name += 1) watches.add(String(name));
-    watches.tell(2n);
+    watches.dispatch(2n);
     watches.lines.length = 0;
     watches.run.dissolve();
     expect([...watches.lines].sort()).toEqual([0, 1, 2, 3, 4].map((name) => `${name} alone at 2`));
     expect(watches.run.size).toBe(0);
-    expect(watches.tell(3n)).toEqual([]);
+    expect(watches.dispatch(3n)).toEqual([]);
   });
 });

@@ -80,7 +80,7 @@ export class ListenerGroup {
   }
 
   /** Calls all listeners with an event. */
-  tell(event: ChangeEvent, zxid: bigint): void {
+  dispatch(event: ChangeEvent, zxid: bigint): void {
     this.#before = this.#told;
     this.#told = zxid;
     const [listeners, members, contexts] = [this.#listeners, this.#members, this.#contexts];

@@ -21,7 +21,7 @@ function start() {
         if (onReply !== undefined) replies.push(onReply);
       } else if (operation.kind === 'cancelWatch') sent.push(`${operation.id} cancelled`);
     },
-    want: () => undefined,
+    ensureOpen: () => undefined,
   });
   const watch = (name: string, path: string, hooks: { onBatch?: () => void } = {}): StreamWatch => {
     let at: number | undefined;
@@ -78,7 +78,7 @@ describe('whether a watch is current', () => {
     const added = watch('a', '/a');
     stand(1);
     const progress = (sentAfterMs: number): void =>
-      watches.tell([create(WatchBatchSchema, { watchIds: [1], zxid: 1n, clockMs: clockMs + sentAfterMs })]);
+      watches.dispatch([create(WatchBatchSchema, { watchIds: [1], zxid: 1n, clockMs: clockMs + sentAfterMs })]);
     return { watches, stand, progress, isCurrent: () => watches.isCurrent(added) };
   }
 
@@ -87,7 +87,7 @@ describe('whether a watch is current', () => {
     vi.advanceTimersByTime(16_999);
     expect(isCurrent()).toBe(true);
     vi.advanceTimersByTime(1);
-    watches.tell([batch(2n, 1)]);
+    watches.dispatch([batch(2n, 1)]);
     expect(isCurrent()).toBe(false);
     vi.advanceTimersByTime(13_000);
     progress(10_000);
@@ -131,11 +131,11 @@ describe('the watches of a pipeline', () => {
     for (const name of ['a', 'b', 'c']) watch(name, '/a');
     stand(1);
     expect(take().sent).toEqual(['1 /a', '2 /a', '3 /a']);
-    watches.tell([batch(2n, 1, 2, 3)]);
+    watches.dispatch([batch(2n, 1, 2, 3)]);
     expect(take()).toEqual({ sent: ['2 cancelled', '3 cancelled'], told: ['a 2', 'b 2', 'c 2'] });
     expect(watches.size).toBe(1);
     // What was on its way to the others is not told twice.
-    watches.tell([batch(3n, 1, 2, 3), batch(4n, 1)]);
+    watches.dispatch([batch(3n, 1, 2, 3), batch(4n, 1)]);
     expect(take()).toEqual({ sent: [], told: ['a 3', 'b 3', 'c 3', 'a 4', 'b 4', 'c 4'] });
   });
 
@@ -146,10 +146,10 @@ describe('the watches of a pipeline', () => {
     stand(1);
     watch('c', '/a');
     take();
-    watches.tell([batch(2n, 1, 2), batch(3n, 1), batch(3n, 3), batch(4n, 1, 3)]);
+    watches.dispatch([batch(2n, 1, 2), batch(3n, 1), batch(3n, 3), batch(4n, 1, 3)]);
     expect(take().sent).toEqual([]);
     stand(4);
-    watches.tell([batch(5n, 1, 2, 3)]);
+    watches.dispatch([batch(5n, 1, 2, 3)]);
     expect(take().sent).toEqual(['3 cancelled']);
   });
 
@@ -157,12 +157,12 @@ describe('the watches of a pipeline', () => {
     const { watches, watch, stand, take } = start();
     for (const name of ['a', 'b']) watch(name, '/a');
     stand(1);
-    watches.tell([batch(2n, 1, 2), batch(3n, 1)]);
+    watches.dispatch([batch(2n, 1, 2), batch(3n, 1)]);
     take();
     watches.putAll();
     expect(take()).toEqual({ sent: ['1 /a from 3'], told: ['a cut', 'b cut'] });
     stand(7);
-    watches.tell([batch(4n, 1)]);
+    watches.dispatch([batch(4n, 1)]);
     expect(take().told).toEqual(['a stands', 'b stands', 'a 4', 'b 4']);
   });
 
@@ -170,11 +170,11 @@ describe('the watches of a pipeline', () => {
     const { watches, watch, stand, take } = start();
     const [a, b] = [watch('a', '/a'), watch('b', '/a')];
     stand(1);
-    watches.tell([batch(2n, 1, 2)]);
+    watches.dispatch([batch(2n, 1, 2)]);
     take();
     watches.remove(a);
     expect(take().sent).toEqual([]);
-    watches.tell([batch(3n, 1)]);
+    watches.dispatch([batch(3n, 1)]);
     expect(take().told).toEqual(['b 3']);
     watches.add(a);
     expect(take().sent).toEqual(['3 /a from 2']);
@@ -195,7 +195,7 @@ describe('the watches of a pipeline', () => {
     all.push(watch('b', '/a', { onBatch }), watch('c', '/a'));
     stand(1);
     take();
-    watches.tell([batch(2n, 1, 2, 3)]);
+    watches.dispatch([batch(2n, 1, 2, 3)]);
     expect(take()).toEqual({
       sent: ['1 cancelled', '2 cancelled', '3 cancelled', '4 /a'],
       told: ['a 2', 'b 2', 'd cut'],
@@ -206,11 +206,11 @@ describe('the watches of a pipeline', () => {
     const { watches, watch, stand, take } = start();
     for (const name of ['a', 'b']) watch(name, '/a');
     stand(1);
-    watches.tell([batch(2n, 1, 2)]);
+    watches.dispatch([batch(2n, 1, 2)]);
     take();
-    watches.tell([failure(true, 1)]);
+    watches.dispatch([failure(true, 1)]);
     expect(take()).toEqual({ sent: ['1 /a from 2'], told: ['a cut', 'b cut'] });
-    watches.tell([failure(false, 1)]);
+    watches.dispatch([failure(false, 1)]);
     expect(take().told).toEqual([expect.stringContaining('a ended'), expect.stringContaining('b ended')]);
     expect(watches.size).toBe(0);
   });
@@ -219,7 +219,7 @@ describe('the watches of a pipeline', () => {
     const { watches, watch, stand, take } = start();
     for (const name of ['a', 'b']) watch(name, '/a');
     stand(1);
-    watches.tell([batch(2n, 1, 2)]);
+    watches.dispatch([batch(2n, 1, 2)]);
     take();
     const refusal = (code: 'NOT_SYNCED' | 'TOO_MANY_WATCHES') =>
       makeError({ code, message: 'No', outcome: 'rejected', retryable: code === 'NOT_SYNCED' });
@@ -235,7 +235,7 @@ describe('the watches of a pipeline', () => {
     for (const name of ['a', 'b']) watch(name, '/a');
     watch('c', '/b');
     stand(1);
-    watches.tell([batch(2n, 1, 2)]);
+    watches.dispatch([batch(2n, 1, 2)]);
     take();
     watches.end(makeError({ code: 'CLIENT_CLOSED', message: 'over', outcome: 'rejected' }));
     expect(take()).toEqual({

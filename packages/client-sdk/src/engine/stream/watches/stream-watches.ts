@@ -4,7 +4,7 @@ import { refusalError } from '../../../transport/errors/call-failure.js';
 import { toBigint } from '../../../base/zxid.js';
 import type { ZklError } from '../../../base/api/zkl-error.js';
 import { SharedBatch } from './shared-batch.js';
-import { WireWatch, type StreamWatch } from './watch-registration.js';
+import { WatchRegistration, type StreamWatch } from './watch-registration.js';
 
 /**
  * The longest that a current watch may lag, in milliseconds. A server sends a progress notification
@@ -24,7 +24,7 @@ export interface StreamWatchesDependencies {
   /** Queues a control operation. Does nothing if no stream is open. */
   send(operation: Parameters<typeof appendOperation>[0], onReply?: (reply: Reply) => void): void;
   /** Starts opening a stream, unless one is open or opening. */
-  want(): void;
+  ensureOpen(): void;
 }
 
 /**
@@ -34,7 +34,7 @@ export interface StreamWatchesDependencies {
  */
 export class StreamWatches {
   readonly #dependencies: StreamWatchesDependencies;
-  readonly #wires = new Map<number, WireWatch>();
+  readonly #registrations = new Map<number, WatchRegistration>();
   /** The number of registrations per key. If all keys differ, there is nothing to merge. */
   readonly #keys = new Map<string, number>();
   #nextId = 1;
@@ -49,20 +49,25 @@ export class StreamWatches {
 
   /** The number of registrations, each of which may serve many watches. */
   get size(): number {
-    return this.#wires.size;
+    return this.#registrations.size;
   }
 
   get all(): StreamWatch[] {
-    return [...this.#wires.values()].flatMap((wire) => [...wire.watches]);
+    return [...this.#registrations.values()].flatMap((registration) => [...registration.watches]);
   }
 
   /** Whether the server is sending a snapshot, which a new stream would have to start again. */
   get isLoading(): boolean {
-    return [...this.#wires.values()].some((wire) => wire.isRegistered && wire.isLoading);
+    return [...this.#registrations.values()].some(
+      (registration) => registration.isRegistered && registration.isLoading,
+    );
   }
 
-  isCurrent({ wire }: StreamWatch): boolean {
-    return wire?.isRegistered === true && (this.#clockMs === 0 || performance.now() - wire.completeAtMs < LAG_MS_MAX);
+  isCurrent({ wire: registration }: StreamWatch): boolean {
+    return (
+      registration?.isRegistered === true &&
+      (this.#clockMs === 0 || performance.now() - registration.completeAtMs < LAG_MS_MAX)
+    );
   }
 
   /** Takes the clock reading in a server's welcome as the reference for its later readings. */
@@ -81,27 +86,28 @@ export class StreamWatches {
   add(watch: StreamWatch): void {
     const id = this.#nextId;
     this.#nextId = id === 0xffff_ffff ? 1 : id + 1;
-    const wire = new WireWatch(id, watch);
-    this.#wires.set(id, wire);
-    this.#keys.set(wire.key, (this.#keys.get(wire.key) ?? 0) + 1);
-    this.#put(wire);
-    this.#dependencies.want();
+    const registration = new WatchRegistration(id, watch);
+    this.#registrations.set(id, registration);
+    this.#keys.set(registration.key, (this.#keys.get(registration.key) ?? 0) + 1);
+    this.#put(registration);
+    this.#dependencies.ensureOpen();
   }
 
   /** Unregisters a watch, if it is registered. */
   remove(watch: StreamWatch): void {
-    const { wire } = watch;
-    if (wire === undefined) return;
-    wire.remove(watch);
-    if (wire.watches.size === 0 && this.#drop(wire)) this.#dependencies.send({ kind: 'cancelWatch', id: wire.id });
+    const { wire: registration } = watch;
+    if (registration === undefined) return;
+    registration.remove(watch);
+    if (registration.watches.size === 0 && this.#drop(registration))
+      this.#dependencies.send({ kind: 'cancelWatch', id: registration.id });
   }
 
   /** Registers all watches on a new stream. */
   putAll(): void {
-    for (const wire of [...this.#wires.values()]) this.#put(wire);
+    for (const registration of [...this.#registrations.values()]) this.#put(registration);
   }
 
-  tell(batches: readonly WatchBatch[]): void {
+  dispatch(batches: readonly WatchBatch[]): void {
     for (const batch of batches) {
       const { watchIds, failure, clockMs } = batch;
       if (failure !== undefined) {
@@ -110,32 +116,33 @@ export class StreamWatches {
       }
       const shared = new SharedBatch(batch);
       const sentAtMs = clockMs > 0 ? this.#toLocalTime(clockMs) : undefined;
-      for (const id of watchIds) this.#wires.get(id)?.tell(shared, sentAtMs);
-      if (watchIds.length > 1 && this.#wires.size > this.#keys.size) this.#share(watchIds);
+      for (const id of watchIds) this.#registrations.get(id)?.dispatch(shared, sentAtMs);
+      if (watchIds.length > 1 && this.#registrations.size > this.#keys.size) this.#share(watchIds);
     }
   }
 
   /** Handles a refused registration. Returns true if it should be retried on another stream. */
   onRefused(id: number, error: ZklError): boolean {
-    const wire = this.#wires.get(id);
-    if (wire === undefined) return false;
+    const registration = this.#registrations.get(id);
+    if (registration === undefined) return false;
     if (error.retryable && error.code !== 'TOO_MANY_WATCHES') return true;
-    this.#end(wire, error);
+    this.#end(registration, error);
     return false;
   }
 
   /** Ends all watches with the error that ended the pipeline. */
   end(error: ZklError): void {
-    for (const wire of [...this.#wires.values()]) this.#end(wire, error);
+    for (const registration of [...this.#registrations.values()]) this.#end(registration, error);
   }
 
-  #put(wire: WireWatch): void {
-    wire.isRegistered = false;
-    const request = wire.begin();
+  #put(registration: WatchRegistration): void {
+    registration.isRegistered = false;
+    const request = registration.begin();
     if (request === undefined) return;
-    this.#dependencies.send({ kind: 'watch', watch: { ...request, id: wire.id } }, ({ kind, zxid }) => {
+    this.#dependencies.send({ kind: 'watch', watch: { ...request, id: registration.id } }, ({ kind, zxid }) => {
       // A server without a leader replies `done`, answers the local reads, and closes the stream.
-      if (kind === 'watching' && this.#wires.get(wire.id) === wire) wire.onStanding(toBigint(zxid));
+      if (kind === 'watching' && this.#registrations.get(registration.id) === registration)
+        registration.onStanding(toBigint(zxid));
     });
   }
 
@@ -144,39 +151,39 @@ export class StreamWatches {
    * same position and would receive the same events from here on.
    */
   #share(ids: readonly number[]): void {
-    const firsts = new Map<string, WireWatch>();
+    const firsts = new Map<string, WatchRegistration>();
     for (const id of ids) {
-      const wire = this.#wires.get(id);
-      if (wire?.isRegistered !== true) continue;
-      const first = firsts.get(wire.key);
-      if (first === undefined) firsts.set(wire.key, wire);
+      const registration = this.#registrations.get(id);
+      if (registration?.isRegistered !== true) continue;
+      const first = firsts.get(registration.key);
+      if (first === undefined) firsts.set(registration.key, registration);
       else {
-        first.takeOver(wire);
-        if (this.#drop(wire)) this.#dependencies.send({ kind: 'cancelWatch', id });
+        first.takeOver(registration);
+        if (this.#drop(registration)) this.#dependencies.send({ kind: 'cancelWatch', id });
       }
     }
   }
 
   /** Handles a watch that the server has ended: registers it again if the error is retryable. */
   #fail(id: number, detail: ErrorDetail): void {
-    const wire = this.#wires.get(id);
-    if (wire === undefined) return;
-    if (detail.retryable) return this.#put(wire);
+    const registration = this.#registrations.get(id);
+    if (registration === undefined) return;
+    if (detail.retryable) return this.#put(registration);
     const call = { kind: 'read', path: undefined, attempts: 1, mayBeApplied: false } as const;
-    this.#end(wire, refusalError(call, { kind: 'refused', code: '', message: '', detail }, 'the server'));
+    this.#end(registration, refusalError(call, { kind: 'refused', code: '', message: '', detail }, 'the server'));
   }
 
-  #end(wire: WireWatch, error: ZklError): void {
-    this.#drop(wire);
-    wire.end(error);
+  #end(registration: WatchRegistration, error: ZklError): void {
+    this.#drop(registration);
+    registration.end(error);
   }
 
-  #drop(wire: WireWatch): boolean {
-    if (this.#wires.get(wire.id) !== wire) return false;
-    this.#wires.delete(wire.id);
-    const left = (this.#keys.get(wire.key) ?? 1) - 1;
-    if (left > 0) this.#keys.set(wire.key, left);
-    else this.#keys.delete(wire.key);
+  #drop(registration: WatchRegistration): boolean {
+    if (this.#registrations.get(registration.id) !== registration) return false;
+    this.#registrations.delete(registration.id);
+    const left = (this.#keys.get(registration.key) ?? 1) - 1;
+    if (left > 0) this.#keys.set(registration.key, left);
+    else this.#keys.delete(registration.key);
     return true;
   }
 }

@@ -7,10 +7,10 @@ import type { SharedBatch } from './shared-batch.js';
 export interface StreamWatch {
   /** Watches with the same key receive the same events. */
   readonly sameKey: string;
-  /** See `INTERNAL_CALL`. */
+  /** See `IGNORED_BY_HANDOVERS`. */
   readonly isInternal?: boolean;
   /** The registration that serves this watch, which also sets this field. */
-  wire: WireWatch | undefined;
+  wire: WatchRegistration | undefined;
   /** Adds the watch to the pipeline that now carries its caller's watches. */
   register(): void;
   /** The options for registering the watch from its current position. */
@@ -35,7 +35,7 @@ export interface StreamWatch {
  * One watch registration on the server. It serves one or more identical watches at the same
  * position.
  */
-export class WireWatch {
+export class WatchRegistration {
   readonly id: number;
   readonly key: string;
   /** The watches that are notified individually. All others are in `#group`. */
@@ -79,7 +79,7 @@ export class WireWatch {
   }
 
   /** @param sentAtMs - Set for a progress notification: when the server sent it. */
-  tell(batch: SharedBatch, sentAtMs = this.completeAtMs): void {
+  dispatch(batch: SharedBatch, sentAtMs = this.completeAtMs): void {
     this.completeAtMs = sentAtMs;
     this.isLoading = batch.batch.snapshot?.last === false;
     const group = this.#group;
@@ -92,7 +92,7 @@ export class WireWatch {
   }
 
   /** Takes over the watches of another registration that is at the same position. */
-  takeOver(other: WireWatch): void {
+  takeOver(other: WatchRegistration): void {
     other.#group?.dissolve();
     if (this.#group === undefined) this.#watches = new Set(this.ungrouped);
     this.#group ??= new ListenerGroup();
@@ -126,6 +126,6 @@ export class WireWatch {
     if (step === undefined) return;
     const [event] = step.kind === 'events' ? step.events : [];
     if (event === undefined) group.pass(step.zxid);
-    else group.tell(event, step.zxid);
+    else group.dispatch(event, step.zxid);
   }
 }

@@ -1,7 +1,7 @@
 import { getEventListeners } from 'node:events';
 import type { ErrorCode, Reply } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
-import { INTERNAL_CALL } from '../../../base/call-markers/internal-call.js';
+import { IGNORED_BY_HANDOVERS } from '../../../base/call-markers/internal-call.js';
 import type { Client } from '../../../client/api/client.js';
 import type { Session } from '../../../client/api/session.js';
 import type { ZklSession } from '../../../client/session/zkl-session.js';
@@ -218,7 +218,7 @@ describe('a handover in a session, after its client has given up a write', () =>
 
   it('still follows an exclusion if a recipe has given up a second write', async () => {
     const scene = await startSession();
-    const secondId = await abandonNext(scene, INTERNAL_CALL);
+    const secondId = await abandonNext(scene, IGNORED_BY_HANDOVERS);
     scene.release();
     await advance();
     expect(scene.stream.writeIds).toEqual([secondId]);
@@ -434,7 +434,7 @@ describe('handovers in many sessions that have each given up a write', () => {
   }
 
   function release(via: Client | Session, options = {}): void {
-    track(handOver(via, '/lock', () => via.delete('/lock', INTERNAL_CALL), options));
+    track(handOver(via, '/lock', () => via.delete('/lock', IGNORED_BY_HANDOVERS), options));
   }
 
   async function releaseAll(options = {}) {
@@ -545,7 +545,7 @@ describe('a closing client', () => {
   }
 
   it('lets a handover without a session time out rather than overtake the write', async () => {
-    const { cluster, item } = await startWaiting({ ...INTERNAL_CALL, timeoutMs: 800 });
+    const { cluster, item } = await startWaiting({ ...IGNORED_BY_HANDOVERS, timeoutMs: 800 });
     await advance(900);
     expect(cluster.streams.flatMap(({ received }) => received)).not.toContain('delete /item');
     expect(item.status).toBe('TIMEOUT rejected');
@@ -559,7 +559,7 @@ describe('a closing client', () => {
   });
 
   it('rejects it if the exclusion is not confirmed in time', async () => {
-    const { cluster, item, closing } = await startWaiting(INTERNAL_CALL);
+    const { cluster, item, closing } = await startWaiting(IGNORED_BY_HANDOVERS);
     await advance(1_000);
     expect([cluster.stream.received, item.status]).toEqual([[EXCLUSION], 'CLIENT_CLOSED rejected']);
     expect(closing.status).toBe('resolved');
@@ -589,7 +589,7 @@ it('a handover does not cancel a write that a recipe has given up', async () => 
   await advance();
   const { session, cluster } = scene;
   const { stream } = cluster;
-  await abandonNext(scene, INTERNAL_CALL);
+  await abandonNext(scene, IGNORED_BY_HANDOVERS);
   track(handOver(session, '/lock', () => session.delete('/lock')));
   await advance();
   expect(stream.received).toEqual(['delete /lock']);

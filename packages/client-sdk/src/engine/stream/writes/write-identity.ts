@@ -47,7 +47,7 @@ export class WriteIdentity {
   }
 
   /** Returns the last assigned number, which was not used. */
-  giveBack(): void {
+  releaseNumber(): void {
     this.#next -= 1;
   }
 

@@ -6,7 +6,7 @@ import type { Session } from '../../../client/api/session.js';
 import type { Diagnostics } from '../../../engine/shared/diagnostics.js';
 import { outsideTasks } from '../../../engine/work/tasks.js';
 import { internalsOf } from '../internals-of.js';
-import { PATIENTLY, type OwnZnode } from './own-znode.js';
+import { RECIPE_CALL_OPTIONS, type OwnZnode } from './own-znode.js';
 import { readGrantsOf, type ReadGrants } from './read-grants.js';
 import { RecentDeletions } from './recent-deletions.js';
 
@@ -29,12 +29,12 @@ export interface PolledZnode extends OwnZnode {
   watchFrom(zxid: bigint): Watch;
 }
 
-const polls = new WeakMap<Session, RemovalPoll>();
+const polls = new WeakMap<Session, DeletionPoll>();
 /** The clients that have reported the limit. */
 const reported = new WeakSet<Diagnostics>();
 
-export function removalPollOf(session: Session): RemovalPoll {
-  const poll = polls.get(session) ?? new RemovalPoll(session);
+export function deletionPollOf(session: Session): DeletionPoll {
+  const poll = polls.get(session) ?? new DeletionPoll(session);
   polls.set(session, poll);
   return poll;
 }
@@ -44,11 +44,11 @@ export function removalPollOf(session: Session): RemovalPoll {
  *
  * Only a read of the znode decides that it is lost. To spare most reads, a round first asks which
  * znodes were deleted since the previous round: none if the cluster's zxid is the same, and
- * otherwise those in the change history. Without a complete answer it reads them all.
+ * otherwise those in the change history. Without a complete response it reads them all.
  *
  * Invariant: a znode that is not in `#unread` existed at `#zxid` or later.
  */
-export class RemovalPoll {
+export class DeletionPoll {
   readonly #session: Session;
   /** Each znode with the zxid of its last read. */
   readonly #znodes = new Map<PolledZnode, bigint>();
@@ -135,7 +135,7 @@ export class RemovalPoll {
   async #currentZxid(): Promise<bigint | undefined> {
     const [any] = this.#znodes.keys();
     try {
-      return (await this.#session.multiRead([{ exists: any!.path }], PATIENTLY)).zxid;
+      return (await this.#session.multiRead([{ exists: any!.path }], RECIPE_CALL_OPTIONS)).zxid;
     } catch {
       // The reads of the znodes show which of them the failure concerns.
       return undefined;
@@ -161,7 +161,7 @@ export class RemovalPoll {
   async #read(znodes: readonly PolledZnode[]): Promise<void> {
     try {
       const reads = znodes.map(({ path }) => ({ exists: path }));
-      const { answers, zxid } = await this.#session.multiRead(reads, PATIENTLY);
+      const { answers, zxid } = await this.#session.multiRead(reads, RECIPE_CALL_OPTIONS);
       for (const [index, znode] of znodes.entries()) {
         const answer = answers[index]!;
         if (answer.kind === 'failed') this.#onFailure(znode, answer.error);

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { makeError } from '../../../base/api/zkl-error.js';
 import { MemoryQueue } from '../../../testing/memory-queue.js';
-import { Removal } from './deletion-watch.js';
+import { DeletionWatch } from './deletion-watch.js';
 
 const BUSY = makeError({ code: 'TOO_MANY_WATCHES', message: 'Busy', outcome: 'rejected', retryable: true });
 const DENIED = makeError({ code: 'NO_AUTH', message: 'Denied', outcome: 'rejected' });
@@ -12,16 +12,16 @@ afterEach(() => void vi.useRealTimers());
 function start() {
   const queue = new MemoryQueue();
   const path = queue.add();
-  const removal = new Removal(queue.session, { path, czxid: 1n }, 1n);
+  const removal = new DeletionWatch(queue.session, { path, czxid: 1n }, 1n);
   const onLoss = vi.fn();
-  removal.tell(onLoss);
+  removal.subscribe(onLoss);
   return { queue, path, removal, onLoss };
 }
 
 it('a deletion is reported at once, also to a callback that comes later', () => {
   const { queue, path, removal, onLoss } = start();
   queue.delete(path);
-  removal.tell(onLoss);
+  removal.subscribe(onLoss);
   expect(onLoss.mock.calls).toEqual([[undefined], [undefined]]);
 });
 
@@ -37,7 +37,7 @@ it('a reset is a loss only if it shows another znode', () => {
 it('a listener learns that a reset or a refused watch may hide a write', async () => {
   const queue = new MemoryQueue();
   const [path, listener] = [queue.add(), { onSet: vi.fn(), onUnwatched: vi.fn() }];
-  const removal = new Removal(queue.session, { path, czxid: 1n }, 1n, listener);
+  const removal = new DeletionWatch(queue.session, { path, czxid: 1n }, 1n, listener);
   queue.resetWatches(path);
   queue.failWatches(path, BUSY);
   await vi.advanceTimersByTimeAsync(0);

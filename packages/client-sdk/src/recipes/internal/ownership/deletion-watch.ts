@@ -2,8 +2,8 @@ import type { Watch, WatchEvent } from '../../../base/api/watch.js';
 import type { Session } from '../../../client/api/session.js';
 import { isZklError } from '../../../base/api/zkl-error.js';
 import type { OwnZnode } from './own-znode.js';
-import { INTERNAL_CALL } from '../../../base/call-markers/internal-call.js';
-import { removalPollOf, type PolledZnode } from './deletion-poll.js';
+import { IGNORED_BY_HANDOVERS } from '../../../base/call-markers/internal-call.js';
+import { deletionPollOf, type PolledZnode } from './deletion-poll.js';
 
 const DELETED = ['deleted'] as const;
 const DELETED_OR_SET = ['deleted', 'set'] as const;
@@ -25,7 +25,7 @@ export interface SetListener {
  * deletion cannot trust its lock. The state is updated synchronously when the event arrives, before
  * any code resumes that awaits another event of the same message.
  */
-export class Removal {
+export class DeletionWatch {
   readonly #session: Session;
   readonly #znode: OwnZnode;
   readonly #listener: SetListener | undefined;
@@ -57,7 +57,7 @@ export class Removal {
    * Calls `callback` on the loss, or immediately if it has already happened. Returns a function
    * that stops the watch.
    */
-  tell(callback: OnLoss): () => void {
+  subscribe(callback: OnLoss): () => void {
     this.#callback = callback;
     if (this.#isKnown) callback(this.#failure);
     return this.ignore.bind(this);
@@ -67,12 +67,12 @@ export class Removal {
     this.#callback = undefined;
     this.#isIgnored = true;
     this.#watch?.close();
-    if (this.#polled !== undefined) removalPollOf(this.#session).delete(this.#polled);
+    if (this.#polled !== undefined) deletionPollOf(this.#session).delete(this.#polled);
   }
 
   #watchFrom(from: bigint): Watch {
     const types = this.#listener === undefined ? DELETED : DELETED_OR_SET;
-    this.#watch = this.#session.watch(this.#znode.path, { ...INTERNAL_CALL, types, from });
+    this.#watch = this.#session.watch(this.#znode.path, { ...IGNORED_BY_HANDOVERS, types, from });
     this.#watch.forEach(this.#onEvent.bind(this)).then(() => this.#onEnd(), this.#onFailure.bind(this));
     return this.#watch;
   }
@@ -95,7 +95,7 @@ export class Removal {
       onLoss: (failure) => this.#onEnd(failure),
       watchFrom: (zxid) => this.#watchFrom(zxid),
     };
-    removalPollOf(this.#session).add(this.#polled, error);
+    deletionPollOf(this.#session).add(this.#polled, error);
     this.#listener?.onUnwatched();
   }
 

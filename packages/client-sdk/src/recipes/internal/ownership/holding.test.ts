@@ -5,7 +5,7 @@ import type { Session } from '../../../client/api/session.js';
 import { INTERNALS } from '../../../client/internals.js';
 import { Work } from '../../../engine/work/work.js';
 import { fakeInternals } from '../../../testing/fake-internals.js';
-import { RELEASED, SessionHolding } from './holding.js';
+import { RELEASED_REASON, SessionHolding } from './holding.js';
 import { drainOf } from '../internals-of.js';
 import type { OnLoss } from './deletion-watch.js';
 
@@ -40,15 +40,15 @@ function hold() {
       return expiry.signal;
     },
   };
-  const giveBack = vi.fn(() => Promise.resolve());
+  const deleteZnode = vi.fn(() => Promise.resolve());
   let follower: OnLoss | undefined;
   const follow = (callback: OnLoss) => {
     follower = callback;
     return () => (follower = undefined);
   };
-  const holding = new SessionHolding(session as unknown as Session, 1n, giveBack, follow, stop.signal);
+  const holding = new SessionHolding(session as unknown as Session, 1n, deleteZnode, follow, stop.signal);
   vi.runOnlyPendingTimers();
-  return { holding, session, expiry, stop, giveBack, onLoss: () => follower?.() };
+  return { holding, session, expiry, stop, deleteZnode, onLoss: () => follower?.() };
 }
 
 describe.each<[string, (held: ReturnType<typeof hold>) => unknown]>([
@@ -90,10 +90,10 @@ it('an earlier listener of the session already finds the signal aborted', () => 
 });
 
 it('a release aborts the signal before it deletes the znode', async () => {
-  const { holding, giveBack } = hold();
-  giveBack.mockImplementation(() => Promise.resolve(expect(holding.signal.reason).toBe(RELEASED)));
+  const { holding, deleteZnode } = hold();
+  deleteZnode.mockImplementation(() => Promise.resolve(expect(holding.signal.reason).toBe(RELEASED_REASON)));
   await holding[Symbol.asyncDispose]();
-  expect(giveBack).toHaveBeenCalledOnce();
+  expect(deleteZnode).toHaveBeenCalledOnce();
 });
 
 describe.each<[string, (held: ReturnType<typeof hold>) => unknown, string]>([

@@ -1,5 +1,5 @@
 import type { Session } from '../../../client/api/session.js';
-import { attempt } from '../../../base/promises/promise-try.js';
+import { promiseTry } from '../../../base/promises/promise-try.js';
 import { onAbort } from '../../../base/signals/on-abort.js';
 import { SignalUse } from '../../../engine/work/signal-use.js';
 import type { HandoverOptions } from '../../../engine/handover.js';
@@ -67,16 +67,16 @@ export interface Holding extends AsyncDisposable {
  * How long after acquisition the holder starts watching its znode for deletion, in milliseconds.
  * Most locks are released sooner, and so never pay for the watch.
  */
-const FOLLOW_AFTER_MS = 25;
+const WATCH_AFTER_MS = 25;
 
 /** @param handover - Set if the holder may have writes that the deletion must wait for. */
-type GiveBack = (handover: HandoverOptions | undefined) => Promise<void>;
+type DeleteZnode = (handover: HandoverOptions | undefined) => Promise<void>;
 
 /** A {@link Holding} tied to a session. Its signal is costly, and so created on first use. */
 export class SessionHolding extends SignalCarrier implements Holding, Ownership {
   readonly token: bigint;
   readonly #session: Session;
-  readonly #giveBack: GiveBack;
+  readonly #deleteZnode: DeleteZnode;
   /** Asks the holder to stop because the client is closing. Ownership continues meanwhile. */
   readonly #stop: AbortSignal;
   /** A lost holding retains its session too: only the release shows that its work has stopped. */
@@ -99,15 +99,15 @@ export class SessionHolding extends SignalCarrier implements Holding, Ownership 
   #leaveDrain: (() => void) | undefined;
 
   /**
-   * @param giveBack - Deletes the znode. Does nothing if the session is over, because the cluster
-   *   then deletes the znode.
+   * @param deleteZnode - Deletes the znode. Does nothing if the session is over, because the
+   *   cluster then deletes the znode.
    * @param follow - Registers a callback for when another client deletes the znode, or already has.
    *   Returns a function that unsubscribes.
    */
   constructor(
     session: Session,
     token: bigint,
-    giveBack: GiveBack,
+    deleteZnode: DeleteZnode,
     follow?: (callback: OnLoss) => () => void,
     stop: AbortSignal = drainOf(session).workSignal(),
   ) {
@@ -115,10 +115,10 @@ export class SessionHolding extends SignalCarrier implements Holding, Ownership 
     super(() => this.#take());
     this.token = token;
     this.#session = session;
-    this.#giveBack = giveBack;
+    this.#deleteZnode = deleteZnode;
     this.#stop = stop;
     this.#stopRetaining = deferredCloseOf(session)?.retain();
-    if (follow !== undefined) this.#followLater(follow);
+    if (follow !== undefined) this.#watchLater(follow);
   }
 
   get stopWithinMs(): number {
@@ -199,17 +199,17 @@ export class SessionHolding extends SignalCarrier implements Holding, Ownership 
     return this.#use.take();
   }
 
-  #followLater(follow: (callback: OnLoss) => () => void): void {
+  #watchLater(follow: (callback: OnLoss) => () => void): void {
     this.#followTimer = setTimeout(() => {
       this.#followTimer = undefined;
-      const stop = follow((failure) => this.#onTakenAway(failure));
+      const stop = follow((failure) => this.#onZnodeLost(failure));
       if (this.#ended === undefined) this.#stopFollowing = stop;
       else stop();
-    }, FOLLOW_AFTER_MS);
+    }, WATCH_AFTER_MS);
   }
 
   /** Handles the loss of the znode. If the session has ended, that is reported as the reason. */
-  #onTakenAway(failure: Error | undefined): void {
+  #onZnodeLost(failure: Error | undefined): void {
     if (this.#session.signal.aborted) this.#onSessionEnd();
     else this.#end(failure ?? new Error("Ownership was lost: the holder's znode was deleted"));
   }
@@ -219,12 +219,12 @@ export class SessionHolding extends SignalCarrier implements Holding, Ownership 
   }
 
   #release(handover: HandoverOptions | undefined): Promise<void> {
-    return attempt(() => {
+    return promiseTry(() => {
       // Abort the local signal first, so that it fires before another client can acquire.
-      this.#end(RELEASED);
+      this.#end(RELEASED_REASON);
       if (!this.#hasBackgroundWork || !this.#session.signal.aborted) this.#stopRetaining?.();
       try {
-        return this.#giveBack(handover);
+        return this.#deleteZnode(handover);
       } finally {
         // A closing client limits the wait for the reply, which in an outage outlasts its timeout.
         this.#leaveDrain?.();
@@ -241,7 +241,7 @@ export class SessionHolding extends SignalCarrier implements Holding, Ownership 
     clearTimeout(this.#followTimer);
     this.#stopFollowing?.();
     this.#askToStop(reason);
-    if (reason !== RELEASED) this.#leaveDrain?.();
+    if (reason !== RELEASED_REASON) this.#leaveDrain?.();
   }
 
   #askToStop(reason: unknown): void {
@@ -253,4 +253,4 @@ export class SessionHolding extends SignalCarrier implements Holding, Ownership 
 }
 
 /** The abort reason of a holding's signal after `release`. */
-export const RELEASED = new Error('Ownership was released by the holder');
+export const RELEASED_REASON = new Error('Ownership was released by the holder');

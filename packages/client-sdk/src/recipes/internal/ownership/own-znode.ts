@@ -6,14 +6,20 @@ import type { Session } from '../../../client/api/session.js';
 import { diagnosticsOf, internalsOf } from '../internals-of.js';
 import { pause } from '../retry.js';
 import { IMPLICIT_CONTAINER } from '../../../base/call-markers/implicit-container.js';
-import { INTERNAL_CALL } from '../../../base/call-markers/internal-call.js';
-import { errorOfCall } from '../reword-error.js';
+import { IGNORED_BY_HANDOVERS } from '../../../base/call-markers/internal-call.js';
+import { rewordError } from '../reword-error.js';
+
+/** The longest possible timeout of a call. */
+export const RECIPE_TIMEOUT_MS = 3_600_000;
 
 /**
- * The longest possible deadline, for a recipe's own operations whose outcome must not stay unknown.
- * They are retried for as long as their session lasts.
+ * For a recipe's own operations, whose outcome must not stay unknown. They are retried for as long
+ * as their session lasts.
  */
-export const PATIENTLY: { readonly timeoutMs: number } = { ...INTERNAL_CALL, timeoutMs: 3_600_000 };
+export const RECIPE_CALL_OPTIONS: { readonly timeoutMs: number } = {
+  ...IGNORED_BY_HANDOVERS,
+  timeoutMs: RECIPE_TIMEOUT_MS,
+};
 
 /**
  * Identifies a znode by path and czxid. The path alone is ambiguous, because the znode may be
@@ -25,18 +31,18 @@ export interface OwnZnode {
 }
 
 /** Creates a recipe's parent znode and its ancestors as implicit containers, if missing. */
-export async function ensureFolder(
+export async function ensureParent(
   calls: Pick<Calls, 'create'>,
   path: string,
-  options: CallOptions = PATIENTLY,
+  options: CallOptions = RECIPE_CALL_OPTIONS,
 ): Promise<void> {
   try {
     await createContainer(calls, path, options);
   } catch (error) {
     const parent = path.slice(0, path.lastIndexOf('/'));
     if (!isZklError(error, 'NO_NODE') || parent === '') throw explainMissing(error, [path]);
-    await ensureFolder(calls, parent, options);
-    await ensureFolder(calls, path, options);
+    await ensureParent(calls, parent, options);
+    await ensureParent(calls, path, options);
   }
 }
 
@@ -64,7 +70,7 @@ async function createContainer(calls: Pick<Calls, 'create'>, path: string, optio
 }
 
 /** Makes a write that creates `path`. While its parent is missing, creates that and tries again. */
-export async function withFolder<T>(
+export async function withParent<T>(
   calls: Pick<Calls, 'create'>,
   path: string,
   write: () => Promise<T>,
@@ -74,9 +80,9 @@ export async function withFolder<T>(
     try {
       return await write();
     } catch (error) {
-      const folder = isZklError(error, 'NO_NODE') ? foldersAbove(path).at(-1) : undefined;
-      if (folder === undefined) throw error;
-      await ensureFolder(calls, folder, options);
+      const parentPath = isZklError(error, 'NO_NODE') ? ancestorsOf(path).at(-1) : undefined;
+      if (parentPath === undefined) throw error;
+      await ensureParent(calls, parentPath, options);
     }
   }
 }
@@ -93,10 +99,10 @@ export function explainMissing(error: unknown, missing: readonly string[]): unkn
 }
 
 /** The ancestors of a path, outermost first, without the root. */
-export function foldersAbove(path: string): string[] {
-  const folders: string[] = [];
-  for (let end = path.indexOf('/', 1); end > 0; end = path.indexOf('/', end + 1)) folders.push(path.slice(0, end));
-  return folders;
+export function ancestorsOf(path: string): string[] {
+  const ancestors: string[] = [];
+  for (let end = path.indexOf('/', 1); end > 0; end = path.indexOf('/', end + 1)) ancestors.push(path.slice(0, end));
+  return ancestors;
 }
 
 /**
@@ -117,7 +123,9 @@ function deletionOf(calls: Pick<Calls, 'transaction'>, { path, czxid }: OwnZnode
   return calls.transaction().when(path, { czxid }).delete(path).otherwise();
 }
 
-/** The sessions in which `giveBack` has failed, so that a znode may still block other clients. */
+/**
+ * The sessions in which `releaseZnode` has failed, so that a znode may still block other clients.
+ */
 export const sessionsWithFailedRelease: WeakSet<Session> = new WeakSet();
 
 /**
@@ -126,11 +134,11 @@ export const sessionsWithFailedRelease: WeakSet<Session> = new WeakSet();
  * retrying in the background while the session lasts: a leftover queue entry would block all other
  * contenders.
  */
-export async function giveBack(session: Session, own: OwnZnode, isRetry = false): Promise<void> {
+export async function releaseZnode(session: Session, own: OwnZnode, isRetry = false): Promise<void> {
   try {
-    await deletionOf(session, own).commit(PATIENTLY);
+    await deletionOf(session, own).commit(RECIPE_CALL_OPTIONS);
   } catch (failure) {
-    const error = errorOfCall('release', failure);
+    const error = rewordError('release', failure);
     if (isZklError(error, 'SESSION_EXPIRED') || isZklError(error, 'CLIENT_CLOSED')) return;
     sessionsWithFailedRelease.add(session);
     const { path } = own;
@@ -140,7 +148,7 @@ export async function giveBack(session: Session, own: OwnZnode, isRetry = false)
         `The client cannot release ${path}, and keeps trying`,
       );
     pause(session.signal)
-      .then(() => (session.signal.aborted ? undefined : giveBack(session, own, true)))
+      .then(() => (session.signal.aborted ? undefined : releaseZnode(session, own, true)))
       .catch(() => undefined);
     throw error;
   }

@@ -1,5 +1,5 @@
 import { isZklError } from '../../../base/api/zkl-error.js';
-import { INTERNAL_CALL } from '../../../base/call-markers/internal-call.js';
+import { IGNORED_BY_HANDOVERS } from '../../../base/call-markers/internal-call.js';
 import { backgroundTimeout } from '../../../base/runtime/process-hold.js';
 import { ZklWatch } from '../../../client/watch/zkl-watch.js';
 import { Caller } from '../../../engine/caller.js';
@@ -62,9 +62,9 @@ export class RecentDeletions {
     const caller = this.#caller;
     // A server reports its progress once when the watch has caught up, and then only after 10 s.
     // This read holds the watch back until the server has applied `to`.
-    const barrier = { ...INTERNAL_CALL, consistency: 'local', atLeast: to, timeoutMs: QUERY_MS } as const;
+    const barrier = { ...IGNORED_BY_HANDOVERS, consistency: 'local', atLeast: to, timeoutMs: QUERY_MS } as const;
     caller.read({ kind: 'exists', path: caller.rooted(path) }, path, () => undefined, barrier).catch(() => undefined);
-    const options = { ...INTERNAL_CALL, scope: 'subtree', types: ['deleted'], from, reportGaps: true } as const;
+    const options = { ...IGNORED_BY_HANDOVERS, scope: 'subtree', types: ['deleted'], from, reportGaps: true } as const;
     const watch = new ZklWatch(caller, path, options);
     const timer = backgroundTimeout(() => watch.close(), QUERY_MS);
     const paths = new Set<string>();

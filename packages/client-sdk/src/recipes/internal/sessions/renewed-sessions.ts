@@ -4,8 +4,8 @@ import type { Client } from '../../../client/api/client.js';
 import type { Session } from '../../../client/api/session.js';
 import { trackRun } from './duplicate-runs.js';
 import { deferredCloseOf, drainOf, internalsOf } from '../internals-of.js';
-import { openPatiently } from '../retry.js';
-import { INTERNAL_CALL } from '../../../base/call-markers/internal-call.js';
+import { openSessionWithRetry } from '../retry.js';
+import { IGNORED_BY_HANDOVERS } from '../../../base/call-markers/internal-call.js';
 
 /** How long to wait for a session to close. After that, closing continues in the background. */
 const CLOSE_MS = 1_000;
@@ -35,7 +35,7 @@ export async function* renewedSessions(
   const finishRun = trackRun(client, path);
   try {
     while (!opening.signal.aborted) {
-      const session = await openPatiently(client, { timeoutMs, signal: opening.signal });
+      const session = await openSessionWithRetry(client, { timeoutMs, signal: opening.signal });
       // The drain behind a wrapper was not known before its first session.
       using stop = joinSignals([opening.signal, drainOf(session).workSignal()]);
       try {
@@ -45,7 +45,7 @@ export async function* renewedSessions(
         // The close would overtake a release that still waits for the client's writes.
         const releasing = internalsOf(session).caller?.handover.lastWait;
         if (releasing !== undefined) await releasing;
-        await session.close({ ...INTERNAL_CALL, timeoutMs: CLOSE_MS });
+        await session.close({ ...IGNORED_BY_HANDOVERS, timeoutMs: CLOSE_MS });
       }
       if (stop.signal.aborted) break;
     }

@@ -5,7 +5,7 @@ import { withResolvers } from '../../../base/promises/with-resolvers.js';
 import type { Session } from '../../../client/api/session.js';
 import { INTERNALS } from '../../../client/internals.js';
 import { fakeInternals } from '../../../testing/fake-internals.js';
-import { giveBack } from '../ownership/own-znode.js';
+import { releaseZnode } from '../ownership/own-znode.js';
 import { SessionUse } from './shared-session.js';
 
 beforeEach(() => void vi.useFakeTimers());
@@ -97,7 +97,7 @@ it('closes the session soon after a refused release, which frees the lock', asyn
   };
   Object.assign(session, { transaction });
   const use = new SessionUse(client);
-  const releasing = use.retry(session.signal, (open) => giveBack(open, { path: '/lock/lock-1', czxid: 1n }));
+  const releasing = use.retry(session.signal, (open) => releaseZnode(open, { path: '/lock/lock-1', czxid: 1n }));
   await expect(releasing).rejects.toThrow('refused');
   use.leave();
   await vi.advanceTimersByTimeAsync(1_000);

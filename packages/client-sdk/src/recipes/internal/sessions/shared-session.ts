@@ -1,10 +1,10 @@
 import { SESSION_TIMEOUT_MS_MAX } from '@zkl/wire';
-import { flag, wholeNumber } from '../../../base/options/validate.js';
+import { flag, integerOption } from '../../../base/options/validate.js';
 import { INTERNALS, type Internals } from '../../../client/internals.js';
 import type { Client } from '../../../client/api/client.js';
 import type { Session, SessionOptions } from '../../../client/api/session.js';
 import { deferredCloseOf, drainOf, internalsOf } from '../internals-of.js';
-import { isPassing, openPatiently, retryPause } from '../retry.js';
+import { isTransient, openSessionWithRetry, createRetryDelay } from '../retry.js';
 import type { SessionHolding } from '../ownership/holding.js';
 import { sendNow, sessionsWithFailedRelease } from '../ownership/own-znode.js';
 import { untilAborted } from '../until-aborted.js';
@@ -12,7 +12,7 @@ import { backgroundTimeout } from '../../../base/runtime/process-hold.js';
 import { dispose } from '../../../base/signals/join-signals.js';
 import { onAbort } from '../../../base/signals/on-abort.js';
 import { withResolvers } from '../../../base/promises/with-resolvers.js';
-import { INTERNAL_CALL } from '../../../base/call-markers/internal-call.js';
+import { IGNORED_BY_HANDOVERS } from '../../../base/call-markers/internal-call.js';
 
 /** How long the shared session stays open after its last use, in milliseconds. */
 const IDLE_MS = 60_000;
@@ -77,10 +77,10 @@ class SharedSession {
 
   readonly #leave = (): void => {
     this.#users -= 1;
-    if (this.#users === 0) this.#rest();
+    if (this.#users === 0) this.#becomeIdle();
   };
 
-  #rest(): void {
+  #becomeIdle(): void {
     if (this.#session === undefined) return this.#onUnused();
     const session = this.#open && internalsOf(this.#open).session;
     session?.setIdle(true);
@@ -108,7 +108,7 @@ class SharedSession {
     // If several callers find that the session has ended, only the first opens a new one.
     if (this.#session === present || this.#session === undefined) {
       const { signal } = (this.#opening = new AbortController());
-      this.#session = openPatiently(this.#client, { ...this.#options, signal }).then((session) => {
+      this.#session = openSessionWithRetry(this.#client, { ...this.#options, signal }).then((session) => {
         deferredCloseOf(session)?.allow();
         if (signal.aborted) return session;
         this.#open = session;
@@ -131,7 +131,7 @@ class SharedSession {
     this.#session = this.#open = this.#waiting = undefined;
     this.#opening?.abort();
     if (this.#users === 0) this.#onUnused();
-    session?.then((open) => open.close({ ...INTERNAL_CALL, timeoutMs: CLOSE_MS })).catch(() => undefined);
+    session?.then((open) => open.close({ ...IGNORED_BY_HANDOVERS, timeoutMs: CLOSE_MS })).catch(() => undefined);
   };
 }
 
@@ -142,16 +142,17 @@ function waitIn(waiting: Set<() => void>, signal: AbortSignal): Promise<void> {
 }
 
 /** The options of a recipe that select its session. */
-export interface SessionTerms {
+export interface SharedSessionOptions {
   readonly sessionTimeoutMs?: number | undefined;
   readonly endsWithConnection?: boolean | undefined;
 }
 
 const sessions = new WeakMap<Pick<Client, 'session'>, Map<number, SharedSession>>();
 
-function sharedSessionOf(client: Pick<Client, 'session'>, terms: SessionTerms): SharedSession {
-  const endsWithConnection = flag('endsWithConnection', terms.endsWithConnection, false);
-  const timeoutMs = wholeNumber('sessionTimeoutMs', terms.sessionTimeoutMs, 1, SESSION_TIMEOUT_MS_MAX, 0) || undefined;
+function sharedSessionOf(client: Pick<Client, 'session'>, options: SharedSessionOptions): SharedSession {
+  const endsWithConnection = flag('endsWithConnection', options.endsWithConnection, false);
+  const timeoutMs =
+    integerOption('sessionTimeoutMs', options.sessionTimeoutMs, 1, SESSION_TIMEOUT_MS_MAX, 0) || undefined;
   const known = sessions.get(client) ?? new Map<number, SharedSession>();
   const key = 2 * (timeoutMs ?? 0) + Number(endsWithConnection);
   if (!known.has(key)) {
@@ -183,13 +184,13 @@ export class SessionUse {
   readonly #shared: SharedSession;
   #session: Session | undefined;
 
-  constructor(client: Pick<Client, 'session'>, terms: SessionTerms = {}) {
+  constructor(client: Pick<Client, 'session'>, options: SharedSessionOptions = {}) {
     this.#client = client;
-    this.#shared = sharedSessionOf(client, terms);
+    this.#shared = sharedSessionOf(client, options);
     this.leave = this.#shared.join();
   }
 
-  /** For `limitOf`, which reports why the session makes no progress or cannot be opened. */
+  /** For `waitLimitOf`, which reports why the session makes no progress or cannot be opened. */
   get [INTERNALS](): Internals {
     const { release, drain, diagnostics } = internalsOf(this.#client);
     return {
@@ -207,7 +208,7 @@ export class SessionUse {
 
   /** Repeats `attempt` after a transient error, with a new session if the old one has ended. */
   async retry<T>(signal: AbortSignal, attempt: (session: Session) => Promise<T>): Promise<T> {
-    const pauseAfter = retryPause(this.#client, signal);
+    const pauseAfter = createRetryDelay(this.#client, signal);
     for (;;) {
       signal.throwIfAborted();
       this.#session = undefined;
@@ -226,7 +227,7 @@ export class SessionUse {
       } catch (error) {
         if (signal.aborted) throw error;
         if (session.signal.aborted) continue;
-        if (!isPassing(error)) throw error;
+        if (!isTransient(error)) throw error;
         await pauseAfter(error);
       }
     }
@@ -238,7 +239,7 @@ export class SessionUse {
     } catch (error) {
       // A function that takes one lock after another must not wait out the timeout for each.
       const drain = drainOf(this.#client);
-      if (drain.isOverdue && isPassing(error)) drain.refuseLocks();
+      if (drain.isOverdue && isTransient(error)) drain.refuseLocks();
       throw error;
     }
   }

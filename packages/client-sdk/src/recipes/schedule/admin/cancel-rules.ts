@@ -4,7 +4,7 @@
  * outcome when the function has ended.
  */
 import { makeError } from '../../../base/api/zkl-error.js';
-import { badArguments, show } from '../../../base/options/validate.js';
+import { badArguments, describeValue } from '../../../base/options/validate.js';
 import { isSameSecond, timeText, type EndedRun, type JobRecord } from '../record/job-record.js';
 import type { JobZnodes } from '../record/job-znodes.js';
 import { endCancelled } from '../planning/plan.js';
@@ -33,7 +33,7 @@ export function findTarget({ current, runs }: JobRecord, name: string, scheduled
     return { name, scheduledAt: current.scheduledAt, earlier: outcomesOf(runs, current.scheduledAt) };
   const which = scheduledAt === undefined ? '' : ` for ${timeText(scheduledAt)}`;
   throw badArguments(
-    `Nothing was cancelled: no run of ${show(name)}${which} is running or waits for an attempt`,
+    `Nothing was cancelled: no run of ${describeValue(name)}${which} is running or waits for an attempt`,
     current === undefined
       ? 'To keep runs from starting, pause the job'
       : `The run for ${timeText(current.scheduledAt)} has not ended`,
@@ -52,7 +52,7 @@ export function planCancel(record: JobRecord, { token }: Pick<JobZnodes, 'token'
   if (current.cancellableToken !== current.token)
     throw makeError({
       code: 'UNIMPLEMENTED',
-      message: `The run of ${show(target.name)} was not cancelled, because the SDK of its instance ${show(current.instance)} is too old`,
+      message: `The run of ${describeValue(target.name)} was not cancelled, because the SDK of its instance ${describeValue(current.instance)} is too old`,
       outcome: 'rejected',
       hint: 'Pause the job, stop that instance, cancel again, and resume the job',
     });

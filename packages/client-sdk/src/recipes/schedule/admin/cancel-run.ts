@@ -1,10 +1,10 @@
 import { isZklError, makeError, waitTimeout, type ZklError } from '../../../base/api/zkl-error.js';
-import { show } from '../../../base/options/validate.js';
+import { describeValue } from '../../../base/options/validate.js';
 import type { Transaction, TransactionResult } from '../../../base/api/transaction.js';
 import { pause } from '../../internal/retry.js';
 import { findTarget, planCancel, type Target } from './cancel-rules.js';
 import { newRecord, parseRecord, timeText, type EndedRun, type JobRecord } from '../record/job-record.js';
-import { RUNNERS, type JobZnodes } from '../record/job-znodes.js';
+import { RUNNERS_ZNODE, type JobZnodes } from '../record/job-znodes.js';
 
 /** The delay between the reads that wait for the run's end doubles within these limits. */
 const POLL_MS_MIN = 10;
@@ -61,7 +61,7 @@ async function store(request: CancelRequest, znodes: JobZnodes, record: JobRecor
     steps.when(path, { mzxid: znodes.stat.mzxid });
     if (record.current !== undefined) {
       // During an attempt, a runner watches only its queue entry, whose data are its name.
-      const entry = `${path}/${RUNNERS}/${znodes.firstRunner}`;
+      const entry = `${path}/${RUNNERS_ZNODE}/${znodes.firstRunner}`;
       steps.when(entry, { czxid: znodes.token! }).set(entry, record.current.instance ?? null);
     }
     return steps.set(path, JSON.stringify(record)).otherwise();
@@ -72,19 +72,19 @@ async function store(request: CancelRequest, znodes: JobZnodes, record: JobRecor
 function stillRunningError({ name, path, waitMs }: CancelRequest, { current }: JobRecord): DOMException {
   const { scheduledAt, instance } = current!;
   const message =
-    `The run of ${show(name)} for ${timeText(scheduledAt)} is cancelled and gets no further attempt, but it has not ended after ${waitMs} ms. ` +
-    `Its function ignores its signal or is slow to stop, or its instance ${show(instance)} does not respond`;
+    `The run of ${describeValue(name)} for ${timeText(scheduledAt)} is cancelled and gets no further attempt, but it has not ended after ${waitMs} ms. ` +
+    `Its function ignores its signal or is slow to stop, or its instance ${describeValue(instance)} does not respond`;
   return Object.assign(waitTimeout(message, path), { outcome: 'unknown' });
 }
 
 function forgottenError(path: string, { name, scheduledAt }: Target): ZklError {
-  const message = `The run of ${show(name)} for ${timeText(scheduledAt)} is no longer on record`;
+  const message = `The run of ${describeValue(name)} for ${timeText(scheduledAt)} is no longer on record`;
   return makeError({ code: 'NO_NODE', message, outcome: 'rejected', path });
 }
 
 /** The outcome `rejected` of a read would say that the call has had no effect. */
 function unconfirmedError(cause: ZklError, { name, scheduledAt }: Target): ZklError {
   const { code, retryable, path } = cause;
-  const message = `The cancellation of ${show(name)} for ${timeText(scheduledAt)} is stored, but the run's outcome could not be read`;
+  const message = `The cancellation of ${describeValue(name)} for ${timeText(scheduledAt)} is stored, but the run's outcome could not be read`;
   return makeError({ code, message, outcome: 'unknown', retryable, path, cause });
 }

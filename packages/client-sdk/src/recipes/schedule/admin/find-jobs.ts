@@ -3,7 +3,7 @@ import type { CallOptions } from '../../../base/api/call-options.js';
 import { isZklError } from '../../../base/api/zkl-error.js';
 import type { Calls } from '../../../client/api/calls.js';
 import { readJob } from '../record/job-znodes.js';
-import { statusOf, type JobStatus } from './job-status.js';
+import { jobStatusOf, type JobStatus } from './job-status.js';
 
 /** How many znodes are read concurrently. */
 const READS_MAX = 100;
@@ -36,7 +36,7 @@ export async function findJobs(
   const read = async (path: string): Promise<void> => {
     const znodes = await readJob(calls, path, options);
     if (znodes !== undefined && !znodes.isUnmarked) {
-      jobs.push(statusOf(path.slice(prefix.length), path, znodes, now()));
+      jobs.push(jobStatusOf(path.slice(prefix.length), path, znodes, now()));
       if (!znodes.isFolder) return;
     }
     await list(path);

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { JobZnodes } from '../record/job-znodes.js';
-import { statusOf } from './job-status.js';
+import { jobStatusOf } from './job-status.js';
 
 const NOW = Date.parse('2027-01-01');
 const [MINUTE_AGO, HOUR_AGO, IN_AN_HOUR] = [NOW - 60_000, NOW - 3_600_000, NOW + 3_600_000];
@@ -14,7 +14,7 @@ function statusWith(fields: object, others: object = {}) {
   const text = JSON.stringify({ format: 1, ...EXPRESSION, plannedAt: 0, nextAt: IN_AN_HOUR, runs: [], ...fields });
   const instances = [{ ...EXPRESSION, stat: { ctime: 0 } }];
   const znodes = { text, stat: { mtime: 0 }, token: 7n, instances, pauses: [], ...others };
-  return statusOf('job', '/job', znodes as unknown as JobZnodes, NOW);
+  return jobStatusOf('job', '/job', znodes as unknown as JobZnodes, NOW);
 }
 
 it.each<[string, string, object, object?]>([

@@ -77,7 +77,7 @@ export interface JobStatus {
   readonly problems: readonly JobProblem[];
 }
 
-export function statusOf(name: string, path: string, znodes: JobZnodes, nowMs: number): JobStatus {
+export function jobStatusOf(name: string, path: string, znodes: JobZnodes, nowMs: number): JobStatus {
   const { instances } = znodes;
   const isPaused = znodes.pausedAt !== undefined;
   const problems: JobProblem[] = [];

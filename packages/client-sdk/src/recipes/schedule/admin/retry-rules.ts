@@ -1,5 +1,5 @@
 /** The rules for repeating a time that has failed, as pure functions of a job's record. */
-import { badArguments, show } from '../../../base/options/validate.js';
+import { badArguments, describeValue } from '../../../base/options/validate.js';
 import { CLOCK_STEP_MS_MAX, isSameSecond, timeText, type EndedRun, type JobRecord } from '../record/job-record.js';
 import type { JobZnodes } from '../record/job-znodes.js';
 
@@ -45,7 +45,10 @@ export function reopen(
   const { current } = record;
   const { scheduledAt, isManual } = findFailure(record, request);
   const refuse = (why: string, hint: string): never => {
-    throw badArguments(`The run of ${show(request.name)} for ${timeText(scheduledAt)} is not repeated: ${why}`, hint);
+    throw badArguments(
+      `The run of ${describeValue(request.name)} for ${timeText(scheduledAt)} is not repeated: ${why}`,
+      hint,
+    );
   };
   if (scheduledAt > request.nowMs + CLOCK_STEP_MS_MAX)
     refuse('that time is in the future, so a clock was wrong', 'Run the job now, or wait for its next time');
@@ -70,5 +73,5 @@ function findFailure({ runs }: JobRecord, { name, scheduledAt }: RetryRequest): 
       ? 'There is nothing to repeat'
       : `Name a time that has failed: ${times.map((each) => timeText(each.scheduledAt)).join(', ')}`;
   const which = scheduledAt === undefined ? 'since its last success' : `for ${timeText(scheduledAt)}`;
-  throw badArguments(`The job ${show(name)} has no failed run ${which}`, hint);
+  throw badArguments(`The job ${describeValue(name)} has no failed run ${which}`, hint);
 }

@@ -3,7 +3,7 @@ import type { Transaction, TransactionResult } from '../../../base/api/transacti
 import { isZklError, makeError, type ZklError } from '../../../base/api/zkl-error.js';
 import { checkArguments, checkCallOptions, checkClient, copyOptions } from '../../../base/options/call-arguments.js';
 import { requirePath } from '../../../base/options/path.js';
-import { badArguments, show } from '../../../base/options/validate.js';
+import { badArguments, describeValue } from '../../../base/options/validate.js';
 import { dispose } from '../../../base/signals/join-signals.js';
 import type { Calls } from '../../../client/api/calls.js';
 import { recipeWrite } from '../../internal/handover.js';
@@ -17,15 +17,15 @@ import {
   readJob,
   RESUMED,
   RUN_NOW,
-  RUNNERS,
+  RUNNERS_ZNODE,
   SCHEDULES_PATH,
   startOfPause,
   type JobZnodes,
   type Pause,
 } from '../record/job-znodes.js';
 import { reopen } from './retry-rules.js';
-import { statusOf, toRun, type JobRun, type JobStatus } from './job-status.js';
-import { errorOfCall } from '../../internal/reword-error.js';
+import { jobStatusOf, toRun, type JobRun, type JobStatus } from './job-status.js';
+import { rewordError } from '../../internal/reword-error.js';
 
 /** How often `remove` searches again. Other clients' commands could otherwise delay it for ever. */
 const RACES_MAX = 8;
@@ -85,7 +85,7 @@ export class Schedules {
   async get(name: string, options: CallOptions = {}): Promise<JobStatus> {
     checkArguments('get(name, options)', options, arguments[2]);
     checkCallOptions('get', options, []);
-    return statusOf(name, jobPath(this.path, name), await this.#read(name, options), Date.now());
+    return jobStatusOf(name, jobPath(this.path, name), await this.#read(name, options), Date.now());
   }
 
   /**
@@ -197,7 +197,7 @@ export class Schedules {
     checkCallOptions('remove', options, []);
     const path = jobPath(this.path, name);
     const refuse = (why: string, hint: string, cause?: unknown): ZklError => {
-      const message = `The job ${show(name)} was not removed, because ${why}`;
+      const message = `The job ${describeValue(name)} was not removed, because ${why}`;
       return makeError({ code: 'NOT_EMPTY', message, outcome: 'rejected', path, hint, cause });
     };
     using _ = recipeWrite(this.#calls);
@@ -206,13 +206,17 @@ export class Schedules {
       if (inner !== undefined) {
         // The search can overtake a removal of that job which was called before this one.
         if (racesLost < RACES_MAX && !(await this.#calls.exists(`${path}/${inner}`, asStep(options)))) continue;
-        throw refuse(`the job ${show(`${name}/${inner}`)} is below it`, 'Remove that first');
+        throw refuse(`the job ${describeValue(`${name}/${inner}`)} is below it`, 'Remove that first');
       }
       try {
         const { branch } = await this.#command(name, asStep(options), (steps) => {
           // A child that was created since the search may be another job.
           if (cversion !== undefined && racesLost < RACES_MAX) steps.when(path, { cversion });
-          return steps.delete(`${path}/${INSTANCES}`).delete(`${path}/${RUNNERS}`).deleteRecursive(path).otherwise();
+          return steps
+            .delete(`${path}/${INSTANCES}`)
+            .delete(`${path}/${RUNNERS_ZNODE}`)
+            .deleteRecursive(path)
+            .otherwise();
         });
         if (branch === 'then') return;
       } catch (cause) {
@@ -269,16 +273,16 @@ export class Schedules {
     const path = jobPath(this.path, name);
     try {
       // The check keeps a wrong `path` from changing znodes that are no job.
-      return await build(this.#calls.transaction().check(`${path}/${RUNNERS}`), path).commit(options);
+      return await build(this.#calls.transaction().check(`${path}/${RUNNERS_ZNODE}`), path).commit(options);
     } catch (error) {
       throw isZklError(error, 'NO_NODE')
         ? this.#missing(name)
-        : errorOfCall(`The change of the job ${show(name)}`, error);
+        : rewordError(`The change of the job ${describeValue(name)}`, error);
     }
   }
 
   #missing(name: string): ZklError {
-    const message = `There is no job ${show(name)} under ${this.path}`;
+    const message = `There is no job ${describeValue(name)} under ${this.path}`;
     const path = jobPath(this.path, name);
     const hint = 'Check its path and its name, which includes any subfolder, as in billing/invoices';
     return makeError({ code: 'NO_NODE', message, outcome: 'rejected', path, hint });
@@ -292,7 +296,7 @@ function splitTime(
   checkCallOptions(method, options, ['scheduledAt']);
   const { scheduledAt, ...call } = copyOptions(options);
   if (scheduledAt !== undefined && !Number.isFinite(scheduledAt?.getTime?.()))
-    throw badArguments(`Invalid scheduledAt for ${method}: ${show(scheduledAt)}`, 'Pass a Date');
+    throw badArguments(`Invalid scheduledAt for ${method}: ${describeValue(scheduledAt)}`, 'Pass a Date');
   return { scheduledAt: scheduledAt?.getTime(), call };
 }
 

@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
 import { withExplicitRanges } from './cron-fields.js';
-import { settingsOf } from '../job-settings.js';
+import { jobSettingsOf } from '../job-settings.js';
 import { Timetable } from './timetable.js';
 
 const SATURDAY_MS = Date.parse('2030-01-05T07:20Z');
 const settings = (cron: string, timeZone?: string) =>
-  settingsOf('job', { cron, timeZone }, () => undefined, 'instance');
+  jobSettingsOf('job', { cron, timeZone }, () => undefined, 'instance');
 
 function refusalOf(cron: string, timeZone?: string): string | undefined {
   try {

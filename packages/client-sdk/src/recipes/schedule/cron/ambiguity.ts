@@ -1,6 +1,6 @@
 /** Expressions and zones that mean something else in another scheduler. */
 import { CronPattern } from 'croner';
-import { badArguments, show } from '../../../base/options/validate.js';
+import { badArguments, describeValue } from '../../../base/options/validate.js';
 import { joinCron, splitCron, withExplicitRanges, type CronFields } from './cron-fields.js';
 import type { Expression } from '../record/job-record.js';
 
@@ -22,7 +22,7 @@ export function rejectShiftedFields(cron: string): void {
   const shifted = fields.second === '' ? undefined : splitCron(`0 ${cron}`);
   const spelling = shifted && joinCron({ ...shifted, weekday: namedWeekdays(shifted.weekday, 1) });
   throw badArguments(
-    `Invalid cron expression ${show(cron)}: the ${fields.hour.includes('?') ? 'hour' : 'month'} cannot be ?`,
+    `Invalid cron expression ${describeValue(cron)}: the ${fields.hour.includes('?') ? 'hour' : 'month'} cannot be ?`,
     spelling === undefined
       ? 'Write * instead'
       : `The first of six fields is the second. If this is an expression of EventBridge, write '${spelling}'`,
@@ -43,12 +43,12 @@ export function rejectAmbiguity({ cron, timeZone }: Expression): void {
       describeWeekdayRange(fields, cron) ??
       describeDayAndWeekday(fields) ??
       describeQuestionMark(fields));
-  if (reason !== undefined) throw badArguments(`Ambiguous cron expression ${show(cron)}`, reason);
+  if (reason !== undefined) throw badArguments(`Ambiguous cron expression ${describeValue(cron)}`, reason);
   if (!ABBREVIATION.test(timeZone)) return;
   const resolved = new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone;
   const advice = resolved.includes('/') ? `Write '${resolved}' for the zone that Intl takes it for, or` : 'Write';
   throw badArguments(
-    `Ambiguous time zone ${show(timeZone)}: an abbreviation differs between countries or seasons`,
+    `Ambiguous time zone ${describeValue(timeZone)}: an abbreviation differs between countries or seasons`,
     `${advice} the IANA name of your city, such as 'Europe/London'`,
   );
 }

@@ -1,4 +1,4 @@
-import { badArguments, show } from '../../../base/options/validate.js';
+import { badArguments, describeValue } from '../../../base/options/validate.js';
 import { BoundedCache } from './bounded-cache.js';
 import type { Expression } from '../record/job-record.js';
 import { parseCron, type ParsedCron } from './parsed-cron.js';
@@ -33,18 +33,18 @@ export class Timetable {
   constructor({ cron, timeZone }: Expression) {
     // croner would take text with a colon for a single date.
     if (typeof cron !== 'string' || cron.includes(':') || cron.length > LENGTH_MAX)
-      throw badArguments(`Invalid cron expression: ${show(cron)}`, EXAMPLE);
+      throw badArguments(`Invalid cron expression: ${describeValue(cron)}`, EXAMPLE);
     try {
       this.#cron = parseCron(cron);
     } catch (error) {
       const why = (error as Error).message.replace(/^Cron\w*: /, '');
-      throw badArguments(`Invalid cron expression ${show(cron)}: ${why}`, EXAMPLE);
+      throw badArguments(`Invalid cron expression ${describeValue(cron)}: ${why}`, EXAMPLE);
     }
     if (!isTimeZone(timeZone))
-      throw badArguments(`Unknown time zone: ${show(timeZone)}`, "Pass an IANA name, such as 'Europe/Berlin'");
+      throw badArguments(`Unknown time zone: ${describeValue(timeZone)}`, "Pass an IANA name, such as 'Europe/Berlin'");
     this.#timeZone = timeZone;
     if (!this.#matchesAnyDate())
-      throw badArguments(`The cron expression ${show(cron)} matches no date`, 'Check day and month');
+      throw badArguments(`The cron expression ${describeValue(cron)} matches no date`, 'Check day and month');
   }
 
   /** The first time after `ms`. Null if the expression names years, and they are over. */

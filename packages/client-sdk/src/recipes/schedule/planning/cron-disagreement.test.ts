@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { trackDisagreement } from './cron-disagreement.js';
 import { newRecord, type Disagreement } from '../record/job-record.js';
 import type { JobInstance, JobZnodes } from '../record/job-znodes.js';
-import { statusOf } from '../admin/job-status.js';
+import { jobStatusOf } from '../admin/job-status.js';
 
 const MINUTE = 60_000;
 /** An instance's expression, and the minutes of its start and its end. */
@@ -19,7 +19,7 @@ function firstProblem(lives: readonly Life[], isRecorded = true): number | undef
     if (isRecorded) disagreement = trackDisagreement(disagreement, instances, minute * MINUTE);
     const text = JSON.stringify({ ...newRecord({ cron: 'a', timeZone: 'UTC' }), disagreement });
     const znodes = { text, instances, pauses: [], stat: { mtime: 0 } } as unknown as JobZnodes;
-    if (statusOf('job', '/job', znodes, minute * MINUTE).problems.some(({ kind }) => kind === 'disagreement'))
+    if (jobStatusOf('job', '/job', znodes, minute * MINUTE).problems.some(({ kind }) => kind === 'disagreement'))
       return minute;
   }
   return undefined;

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import type { Stat } from '../../../base/api/results.js';
 import { newRecord, parseRecord, type JobRecord } from '../record/job-record.js';
-import { endAttempt, lastSuccessBefore, plan, startAttempt, type Result, type Situation } from './plan.js';
+import { endAttempt, lastSuccessBefore, plan, startAttempt, type Result, type PlanInputs } from './plan.js';
 import type { JobZnodes } from '../record/job-znodes.js';
-import { statusOf } from '../admin/job-status.js';
+import { jobStatusOf } from '../admin/job-status.js';
 
 const at = (text: string): number => Date.parse(`${text}Z`);
 const iso = (ms: number): string => new Date(ms).toISOString().slice(0, 16);
@@ -27,7 +27,7 @@ class Job {
   }
 
   /** Runs all that is due, and returns the scheduled times. */
-  wake(nowMs = this.wakeAt, more: Partial<Situation> = {}, result: Result = { kind: 'succeeded' }): string[] {
+  wake(nowMs = this.wakeAt, more: Partial<PlanInputs> = {}, result: Result = { kind: 'succeeded' }): string[] {
     const commands = { pausedAt: undefined, pauseId: undefined, pauses: [], requestedAt: undefined };
     const situation = { stat: this.#stat, instances: [], nowMs, localMs: nowMs, ...commands, ...more };
     const { record, wakeAt } = plan(parseRecord(JSON.stringify(this.record), '/job')!, situation, this.policy);
@@ -183,10 +183,10 @@ describe('the next step', () => {
   const run = { scheduledAt: dueMs, startedAt: dueMs, attempts: 1 };
 
   /** Plans a daily job, an hour after its time. */
-  function next(fields: Partial<JobRecord>, more: Partial<Situation> = {}, catchUpMs = Infinity) {
+  function next(fields: Partial<JobRecord>, more: Partial<PlanInputs> = {}, catchUpMs = Infinity) {
     const record = { ...newRecord({ cron: '0 3 * * *', timeZone: 'UTC' }), plannedAt: dueMs, ...fields };
     const stat = { mtime: dueMs };
-    const situation = { stat, instances: [], pauses: [], nowMs, localMs: nowMs, ...more } as Situation;
+    const situation = { stat, instances: [], pauses: [], nowMs, localMs: nowMs, ...more } as PlanInputs;
     return plan(record, situation, { attempts: 3, retryDelayMs: 1_000, catchUpMs });
   }
 
@@ -359,7 +359,7 @@ it.each([
   for (const ms of isRetrying ? [job.wakeAt, at(now)] : []) job.wake(ms, {}, { kind: 'failed', error: 'no' });
   const stat = { mtime: isRetrying ? at(now) : 0 };
   const znodes = { text: JSON.stringify(job.record), stat, instances: [{}], pauses: [] } as unknown as JobZnodes;
-  expect(statusOf('job', '/job', znodes, at(now)).problems.map(({ kind }) => kind)).toEqual(kinds);
+  expect(jobStatusOf('job', '/job', znodes, at(now)).problems.map(({ kind }) => kind)).toEqual(kinds);
 });
 
 it.each([
@@ -371,7 +371,7 @@ it.each([
   const [stat, instances] = [{ mtime: at('2027-01-01T00:00') }, [instance(cron, '2027-01-01T00:00')]];
   for (const text of ['', JSON.stringify(newRecord(instances[0]!))]) {
     const znodes = { text, stat, instances, pauses: [] } as unknown as JobZnodes;
-    expect(statusOf('job', '/job', znodes, at(`2027-01-01T${now}`)).problems.map(({ kind }) => kind)).toEqual(kinds);
+    expect(jobStatusOf('job', '/job', znodes, at(`2027-01-01T${now}`)).problems.map(({ kind }) => kind)).toEqual(kinds);
   }
 });
 
@@ -380,7 +380,7 @@ it('a record that was written while the clock was ahead does not hide an overdue
   job.wake();
   const stat = { mtime: at('2028-01-01T00:00') };
   const znodes = { text: JSON.stringify(job.record), stat, instances: [{}], pauses: [] } as unknown as JobZnodes;
-  expect(statusOf('job', '/job', znodes, at('2027-01-01T04:00')).problems).toMatchObject([{ kind: 'overdue' }]);
+  expect(jobStatusOf('job', '/job', znodes, at('2027-01-01T04:00')).problems).toMatchObject([{ kind: 'overdue' }]);
 });
 
 it('retries back off, and the record stays small', () => {

@@ -28,7 +28,7 @@ export interface Policy {
 }
 
 /** What a runner knows, apart from the record. */
-export interface Situation extends Pick<
+export interface PlanInputs extends Pick<
   JobZnodes,
   'stat' | 'instances' | 'pausedAt' | 'pauseId' | 'pauses' | 'requestedAt'
 > {
@@ -50,7 +50,7 @@ export interface Plan {
 export type Result = { readonly kind: 'succeeded' | 'stopped' } | { readonly kind: 'failed'; readonly error: string };
 
 /** Decides what the first runner does next. */
-export function plan(stored: JobRecord, situation: Situation, policy: Policy): Plan {
+export function plan(stored: JobRecord, situation: PlanInputs, policy: Policy): Plan {
   const { nowMs, pausedAt, pauseId, requestedAt } = situation;
   const isLate = (ms: number): boolean => nowMs - ms > policy.catchUpMs;
   const tracked = trackClockStep({ ...stored, plannedAt: stored.plannedAt ?? situation.stat.mtime }, situation);
@@ -162,7 +162,7 @@ function withLatestSuccess(record: JobRecord): JobRecord {
 }
 
 /** Applies what changes the job's times: its creation, a wrong clock, a pause, a new expression. */
-function withTimes(stored: JobRecord, situation: Situation): JobRecord {
+function withTimes(stored: JobRecord, situation: PlanInputs): JobRecord {
   const { instances, pauses, nowMs } = situation;
   const { cron, timeZone } = instances.at(-1) ?? stored;
   let record: JobRecord;
@@ -194,7 +194,7 @@ function withTimes(stored: JobRecord, situation: Situation): JobRecord {
 }
 
 /** Plans a record whose expression has just been replaced. */
-function planChange(record: JobRecord, changedAt: number, situation: Situation): JobRecord {
+function planChange(record: JobRecord, changedAt: number, situation: PlanInputs): JobRecord {
   return planFrom({ ...record, runs: skipOverriddenTimes(record, changedAt, situation) }, changedAt);
 }
 
@@ -216,7 +216,7 @@ function planFrom(record: JobRecord, plannedAt: number): JobRecord {
 }
 
 /** Makes the latest time up to `untilMs` that is in no pause the due one, and skips the others. */
-function advance(stored: JobRecord, untilMs: number, { pauses, pausedAt, nowMs, instances }: Situation): JobRecord {
+function advance(stored: JobRecord, untilMs: number, { pauses, pausedAt, nowMs, instances }: PlanInputs): JobRecord {
   // If a clock that was ahead gave a pause its start, all times that are not yet planned may be in
   // it.
   const startOf = (from: number, endMs: number): number => (from > endMs ? 0 : from);

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import type { Session } from '../../../client/api/session.js';
 import { newRecord } from '../record/job-record.js';
-import type { Situation } from './plan.js';
+import type { PlanInputs } from './plan.js';
 import { noteSession, postponeSkipUntil } from './reconnect-grace.js';
 
 const POLICY = { attempts: 1, retryDelayMs: 0, catchUpMs: Infinity };
@@ -21,6 +21,6 @@ it.each([
     noteSession(session);
   }
   const instances = [{ ...EXPRESSION, stat: { ctime: nowMs }, offMs: nowMs - offAt }];
-  const situation = { instances, pauses: [], nowMs, localMs: nowMs } as unknown as Situation;
+  const situation = { instances, pauses: [], nowMs, localMs: nowMs } as unknown as PlanInputs;
   expect(postponeSkipUntil(session, { ...newRecord(EXPRESSION), plannedAt: 0 }, situation, POLICY)).toBe(expected);
 });

@@ -5,7 +5,7 @@
 import type { Session } from '../../../client/api/session.js';
 import type { JobRecord } from '../record/job-record.js';
 import { offPeriodsOf } from './off-period.js';
-import { plan, type Policy, type Situation } from './plan.js';
+import { plan, type Policy, type PlanInputs } from './plan.js';
 
 /** How much later than this instance the others may reconnect after an outage. */
 const RECONNECT_SPREAD_MS = 3_000;
@@ -25,7 +25,7 @@ export function noteSession(session: Session): void {
 export function postponeSkipUntil(
   session: Session,
   stored: JobRecord,
-  situation: Situation,
+  situation: PlanInputs,
   policy: Policy,
 ): number | undefined {
   const { nowMs, instances } = situation;

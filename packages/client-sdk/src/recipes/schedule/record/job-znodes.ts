@@ -6,7 +6,7 @@ import { findPathProblem } from '@zkl/wire';
 import type { CallOptions } from '../../../base/api/call-options.js';
 import type { Child, Stat } from '../../../base/api/results.js';
 import { requirePath } from '../../../base/options/path.js';
-import { badArguments, show } from '../../../base/options/validate.js';
+import { badArguments, describeValue } from '../../../base/options/validate.js';
 import type { Calls } from '../../../client/api/calls.js';
 import { decodeText } from '../../../engine/codec/data.js';
 import { parseObject, type Expression } from './job-record.js';
@@ -18,8 +18,8 @@ export const INSTANCES = 'instances';
 /** The data of {@link INSTANCES} in a job of `scheduleEach`, which removes no other jobs. */
 export const LISTED_DATA = 'each';
 /** The queue of the instances that wait to run the job. */
-export const RUNNERS = 'runners';
-/** The data of {@link RUNNERS}, by which tools tell it from the queue of a lock. */
+export const RUNNERS_ZNODE = 'runners';
+/** The data of {@link RUNNERS_ZNODE}, by which tools tell it from the queue of a lock. */
 export const RUNNERS_DATA = 'schedule';
 /** Its data have the `from` of a {@link Pause}, because a copy of the znode gets a new `ctime`. */
 export const PAUSED = 'paused';
@@ -30,7 +30,7 @@ export const RUN_NOW = 'run-now';
 
 /** Whether a child of a job with this name is a part of the job's state. */
 export function isJobChild(name: string): boolean {
-  return [INSTANCES, RUNNERS, PAUSED, RUN_NOW].includes(name) || name.startsWith(RESUMED);
+  return [INSTANCES, RUNNERS_ZNODE, PAUSED, RUN_NOW].includes(name) || name.startsWith(RESUMED);
 }
 
 /** A process that has called `schedule` for the job. */
@@ -86,9 +86,10 @@ export interface JobZnodes {
  */
 export function jobPath(parent: string, name: unknown): string {
   const hint = "Pass a name such as 'invoices'";
-  if (typeof name !== 'string' || name.trim() === '') throw badArguments(`Invalid job name: ${show(name)}`, hint);
+  if (typeof name !== 'string' || name.trim() === '')
+    throw badArguments(`Invalid job name: ${describeValue(name)}`, hint);
   const problem = findPathProblem(`/${name}`);
-  if (problem !== undefined) throw badArguments(`The job name ${show(name)} ${problem}`, hint);
+  if (problem !== undefined) throw badArguments(`The job name ${describeValue(name)} ${problem}`, hint);
   return requirePath(`${requirePath(parent) === '/' ? '' : parent}/${name}`);
 }
 
@@ -103,12 +104,12 @@ export async function readJob(
   options: CallOptions,
   isCrowded = false,
 ): Promise<JobZnodes | undefined> {
-  const names = isCrowded ? [RUNNERS, PAUSED, RUN_NOW] : [];
+  const names = isCrowded ? [RUNNERS_ZNODE, PAUSED, RUN_NOW] : [];
   const reads = [
     { get: path },
     { children: path, withStat: true, withData: true, startAfter: isCrowded ? RESUMED : undefined },
     { children: `${path}/${INSTANCES}`, withStat: true, withData: true, pageSize: 10_000 },
-    { children: `${path}/${RUNNERS}`, withStat: true, pageSize: 1 },
+    { children: `${path}/${RUNNERS_ZNODE}`, withStat: true, pageSize: 1 },
     ...names.map((name) => ({ get: `${path}/${name}` })),
   ] as const;
   const { answers, zxid } = await calls.multiRead(reads, options);
@@ -125,7 +126,9 @@ export async function readJob(
     if (found?.kind === 'node')
       own.push({ name, path: `${path}/${name}`, stat: found.node.stat, data: found.node.data });
   }
-  const [queue, paused, request] = [RUNNERS, PAUSED, RUN_NOW].map((child) => own.find(({ name }) => name === child));
+  const [queue, paused, request] = [RUNNERS_ZNODE, PAUSED, RUN_NOW].map((child) =>
+    own.find(({ name }) => name === child),
+  );
   return {
     zxid,
     text: job.node.text(),
@@ -138,7 +141,7 @@ export async function readJob(
     pauseId: paused?.stat?.mzxid.toString(),
     pauses: own.flatMap(toPause),
     requestedAt: request?.stat?.ctime,
-    isUnmarked: own.some(({ name, data }) => name === RUNNERS && decodeText(data ?? null) !== RUNNERS_DATA),
+    isUnmarked: own.some(({ name, data }) => name === RUNNERS_ZNODE && decodeText(data ?? null) !== RUNNERS_DATA),
     isFolder: isCrowded || own.some(isSubfolder),
   };
 }
@@ -150,7 +153,7 @@ export function startOfPause(data: Uint8Array | null, { ctime }: Stat): number {
 }
 
 function isSubfolder({ name, stat }: Child): boolean {
-  return name !== INSTANCES && name !== RUNNERS && stat?.numChildren !== 0;
+  return name !== INSTANCES && name !== RUNNERS_ZNODE && stat?.numChildren !== 0;
 }
 
 function isPeriod(value: unknown): value is [number, number] {

@@ -8,7 +8,7 @@ import type { ScheduledRun } from '../../schedule.js';
 import { Attempt } from './attempt.js';
 import { newRecord, type JobRecord } from '../record/job-record.js';
 import type { JobSettings } from '../job-settings.js';
-import type { Reading, Turn } from './fenced-job.js';
+import type { Reading, FencedJob } from './fenced-job.js';
 
 const PLANNED: JobRecord = {
   ...newRecord({ cron: '* * * * *', timeZone: 'UTC' }),
@@ -41,7 +41,7 @@ async function attempt(job: (run: ScheduledRun) => unknown, { isCommitted = true
     note: () => step('note', undefined),
     saveSuccess: (record: JobRecord) => step('save', (saved = record)),
     saveFailure: (record: JobRecord, end: (open: JobRecord) => JobRecord) => step('save', (saved = end(record))),
-  } as unknown as Turn;
+  } as unknown as FencedJob;
   const fn = (run: ScheduledRun): unknown => step('call', run).then(job);
   const settings = { name: 'job', attempts: 3, retryDelayMs: 1_000, timeoutMs, fn } as JobSettings;
   void new Attempt(turn, settings, stopping.signal, { retry: vi.fn() }).run({ nowMs: 60_000 } as Reading, PLANNED);

@@ -13,13 +13,13 @@ import { CancelWatch } from './cancel-watch.js';
 import type { JobRecord } from '../record/job-record.js';
 import { CANCELLED, endAttempt, lastSuccessBefore, startAttempt, type Result } from '../planning/plan.js';
 import type { JobSettings } from '../job-settings.js';
-import type { Reading, Turn } from './fenced-job.js';
+import type { Reading, FencedJob } from './fenced-job.js';
 import { handOver } from '../../internal/handover.js';
 
 /** One call of a job's function, from the write that announces it to the write of its result. */
 export class Attempt {
   readonly task: Task;
-  readonly #turn: Turn;
+  readonly #turn: FencedJob;
   readonly #settings: JobSettings;
   readonly #stopping: AbortSignal;
   readonly #sessions: Pick<SessionUse, 'retry'>;
@@ -31,7 +31,7 @@ export class Attempt {
   #cancellation: Error | undefined;
 
   /** @param stopping - Aborted when the application closes the job or its client. */
-  constructor(turn: Turn, settings: JobSettings, stopping: AbortSignal, sessions: Pick<SessionUse, 'retry'>) {
+  constructor(turn: FencedJob, settings: JobSettings, stopping: AbortSignal, sessions: Pick<SessionUse, 'retry'>) {
     this.#sessions = sessions;
     this.#turn = turn;
     this.#settings = settings;

@@ -1,6 +1,6 @@
 import type { SetListener } from '../../internal/ownership/deletion-watch.js';
 import { pause } from '../../internal/retry.js';
-import type { Turn } from './fenced-job.js';
+import type { FencedJob } from './fenced-job.js';
 
 /** How often an attempt reads the record if the server has refused its watch. */
 const POLL_MS = 5_000;
@@ -10,13 +10,13 @@ const POLL_MS = 5_000;
  * holder watches anyway. A second watch would halve the number of jobs that can run at once.
  */
 export class CancelWatch implements SetListener {
-  readonly #turn: Turn;
+  readonly #turn: FencedJob;
   readonly #onCancel: () => void;
   /** Created on demand, because few attempts poll. */
   #polling: AbortController | undefined;
   #isClosed = false;
 
-  constructor(turn: Turn, onCancel: () => void) {
+  constructor(turn: FencedJob, onCancel: () => void) {
     this.#turn = turn;
     this.#onCancel = onCancel;
   }

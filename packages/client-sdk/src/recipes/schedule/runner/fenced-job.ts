@@ -7,7 +7,7 @@ import type { Session } from '../../../client/api/session.js';
 import { decodeText } from '../../../engine/codec/data.js';
 import { lostError, type Contender } from '../../lock-queue/contender.js';
 import { pause } from '../../internal/retry.js';
-import { PATIENTLY } from '../../internal/ownership/own-znode.js';
+import { RECIPE_CALL_OPTIONS } from '../../internal/ownership/own-znode.js';
 import {
   newRecord,
   parseRecord,
@@ -16,11 +16,11 @@ import {
   type OpenRun,
   type RunRecord,
 } from '../record/job-record.js';
-import { PAUSED, readJob, RUN_NOW, RUNNERS, type JobZnodes } from '../record/job-znodes.js';
-import type { Situation } from '../planning/plan.js';
+import { PAUSED, readJob, RUN_NOW, RUNNERS_ZNODE, type JobZnodes } from '../record/job-znodes.js';
+import type { PlanInputs } from '../planning/plan.js';
 import { paced } from './request-pacing.js';
 import { watchOrPoll } from './watch-or-poll.js';
-import { INTERNAL_CALL } from '../../../base/call-markers/internal-call.js';
+import { IGNORED_BY_HANDOVERS } from '../../../base/call-markers/internal-call.js';
 import { failAs } from '../../internal/reword-error.js';
 
 /** From this difference on, either the leader's clock or this machine's counts as wrong. */
@@ -29,7 +29,7 @@ const SKEW_MS_MAX = 60_000;
 const CLOCK_CHECK_MS = 60_000;
 
 /** The job as the first runner has read it. */
-export type Reading = JobZnodes & Situation;
+export type Reading = JobZnodes & PlanInputs;
 
 export function isSkewed({ nowMs, localMs }: Pick<Reading, 'nowMs' | 'localMs'>): boolean {
   return Math.abs(localMs - nowMs) > SKEW_MS_MAX;
@@ -49,7 +49,7 @@ function isSameAttempt(run: RunRecord | undefined, started: OpenRun): boolean {
  * The access to a job's znodes of the instance that is first in its queue. Every write of its
  * session is conditional on that instance's queue entry.
  */
-export class Turn {
+export class FencedJob {
   readonly session: Session;
   readonly entry: Contender;
   readonly #path: string;
@@ -74,7 +74,7 @@ export class Turn {
   /** Only a write reveals the leader's clock, so this sets the queue entry to the same data. */
   async read(signal: AbortSignal): Promise<Reading> {
     const { path, czxid } = this.entry;
-    const options = { ...PATIENTLY, signal };
+    const options = { ...RECIPE_CALL_OPTIONS, signal };
     const touching = this.session.transaction().when(path, { czxid }).set(path, this.#instance);
     const [{ results }, znodes] = await Promise.all([
       touching.otherwise().commit(options).catch(failAs('schedule')),
@@ -101,13 +101,13 @@ export class Turn {
     if (pauseId !== undefined) writing.when(`${path}/${PAUSED}`, { mzxid: BigInt(pauseId) });
     for (const { name } of pauses) writing.delete(`${path}/${name}`);
     if (requestedAt !== undefined) writing.delete(`${path}/${RUN_NOW}`);
-    return this.#noteWrite(await writing.otherwise().commit(PATIENTLY).catch(failAs('schedule')));
+    return this.#noteWrite(await writing.otherwise().commit(RECIPE_CALL_OPTIONS).catch(failAs('schedule')));
   }
 
   /** Whether an operator has cancelled the attempt of this turn. */
   async isCancelled(): Promise<boolean> {
     const { session } = this;
-    const node = await paced(session, session.signal, () => session.get(this.#path, PATIENTLY));
+    const node = await paced(session, session.signal, () => session.get(this.#path, RECIPE_CALL_OPTIONS));
     return this.#ownRun(parseRecord(node.text(), this.#path))?.isCancelled === true;
   }
 
@@ -116,7 +116,7 @@ export class Turn {
     this.#write(record)
       .when(this.#path, { mzxid: this.#writtenAt })
       .otherwise()
-      .commit(PATIENTLY)
+      .commit(RECIPE_CALL_OPTIONS)
       .then((result) => this.#noteWrite(result))
       .catch(() => undefined);
   }
@@ -160,7 +160,7 @@ export class Turn {
    */
   async saveThrough(session: Session, started: OpenRun, record: JobRecord, signal: AbortSignal): Promise<void> {
     const path = this.#path;
-    const options = { ...PATIENTLY, signal };
+    const options = { ...RECIPE_CALL_OPTIONS, signal };
     for (;;) {
       const node = await session.get(path, options);
       const stored = parseRecord(node.text(), path);
@@ -201,7 +201,7 @@ export class Turn {
   async #commitResult(build: () => Transaction): Promise<TransactionResult> {
     for (const endMs = performance.now() + this.session.timeoutMs; ; await pause(this.session.signal)) {
       try {
-        return await build().commit(PATIENTLY).catch(failAs('schedule'));
+        return await build().commit(RECIPE_CALL_OPTIONS).catch(failAs('schedule'));
       } catch (error) {
         if (!isZklError(error) || !error.retryable || performance.now() >= endMs) throw error;
       }
@@ -224,12 +224,17 @@ export class Turn {
   }
 
   async #untilChange(reading: Reading, awaitsRunner: boolean, isRepeat: boolean, signal: AbortSignal): Promise<void> {
-    const latest = isRepeat ? await readJob(this.session, this.#path, { ...PATIENTLY, signal }) : reading;
+    const latest = isRepeat ? await readJob(this.session, this.#path, { ...RECIPE_CALL_OPTIONS, signal }) : reading;
     if (latest === undefined || versionOf(latest) !== versionOf(reading)) return;
     if (awaitsRunner && latest.runnerCount !== reading.runnerCount) return;
     const from = latest.zxid;
-    const queue = `${this.#path}/${RUNNERS}/`;
-    for await (const event of this.session.watch(this.#path, { ...INTERNAL_CALL, scope: 'subtree', from, signal })) {
+    const queue = `${this.#path}/${RUNNERS_ZNODE}/`;
+    for await (const event of this.session.watch(this.#path, {
+      ...IGNORED_BY_HANDOVERS,
+      scope: 'subtree',
+      from,
+      signal,
+    })) {
       if (event.type === 'reset' || !event.path.startsWith(queue)) return;
       if (event.type === 'deleted' && event.path === this.entry.path) return;
       if (event.type === 'created' && awaitsRunner) return;

@@ -1,16 +1,16 @@
 import { isZklError, type ZklError } from '../../../base/api/zkl-error.js';
-import { badArguments, onlyKnown, show } from '../../../base/options/validate.js';
+import { badArguments, onlyKnown, describeValue } from '../../../base/options/validate.js';
 import type { Client } from '../../../client/api/client.js';
 import { diagnosticsOf, internalsOf, untilClosing } from '../../internal/internals-of.js';
-import { PATIENTLY } from '../../internal/ownership/own-znode.js';
+import { RECIPE_CALL_OPTIONS } from '../../internal/ownership/own-znode.js';
 import { SessionUse } from '../../internal/sessions/shared-session.js';
-import { announce } from './report-job.js';
+import { reportJob } from './report-job.js';
 import { reserveJob } from './duplicate-jobs.js';
 import { parseRecord, type Expression } from '../record/job-record.js';
 import { readJob } from '../record/job-znodes.js';
 import { AbsenceLog } from '../planning/off-period.js';
 import { Runner } from './runner.js';
-import { settingsOf, type JobSettings, type ScheduledRun, type ScheduleOptions } from '../job-settings.js';
+import { jobSettingsOf, type JobSettings, type ScheduledRun, type ScheduleOptions } from '../job-settings.js';
 import { timetableOf } from '../cron/timetable.js';
 import { UnlistedJobs } from './unlisted-jobs.js';
 
@@ -68,7 +68,7 @@ export class JobList {
   ) {
     const instance = internalsOf(client).name || 'unnamed';
     // The folder is validated like a job, so that a wrong option throws before the first `set`.
-    this.#folder = settingsOf(folder, { ...options, cron: '@daily' }, fn as JobSettings['fn'], instance);
+    this.#folder = jobSettingsOf(folder, { ...options, cron: '@daily' }, fn as JobSettings['fn'], instance);
     // The slash tells the list from a job that has the folder's name.
     reserveJob(client, { name: `the list ${folder}`, path: `${this.#folder.path}/` }, this.#closing.signal);
     this.#client = client;
@@ -110,14 +110,14 @@ export class JobList {
     if (known !== undefined && known.definition.cron === cron && known.definition.timeZone === timeZone) return known;
     try {
       const settings = this.#settingsOf(definition);
-      known?.runner?.update(announce(this.#client, settings));
+      known?.runner?.update(reportJob(this.#client, settings));
       return { definition, runner: known?.runner ?? this.#start(name, settings, this.#unlisted.droppedAt(name)) };
     } catch (error) {
       if (!isZklError(error, 'BAD_ARGUMENTS')) throw error;
       const effect = known?.runner === undefined ? 'runs it only if zkl has a previous one' : 'keeps the previous one';
       diagnosticsOf(this.#client).report(
         { event: 'recipe_failed', path: this.#folder.path, err: error },
-        `The definition of the job ${show(name)} in ${this.#folder.name} is invalid, so this instance ${effect}`,
+        `The definition of the job ${describeValue(name)} in ${this.#folder.name} is invalid, so this instance ${effect}`,
       );
       return { definition, runner: known?.runner, error };
     }
@@ -127,7 +127,7 @@ export class JobList {
     const reservation = new AbortController();
     reserveJob(this.#client, settings, reservation.signal);
     const absences = this.#absences.onListed(name, droppedAt);
-    const runner = new Runner(this.#client, announce(this.#client, settings), this.#stopping, absences);
+    const runner = new Runner(this.#client, reportJob(this.#client, settings), this.#stopping, absences);
     this.#runners.set(runner, reservation);
     return runner;
   }
@@ -149,7 +149,7 @@ export class JobList {
       if (this.#stopping.aborted || isZklError(err, 'BAD_ARGUMENTS')) return;
       diagnosticsOf(this.#client).report(
         { event: 'recipe_failed', path: this.#folder.path, err },
-        `This instance cannot read the previous definition of the job ${show(name)}. The next call of set tries again`,
+        `This instance cannot read the previous definition of the job ${describeValue(name)}. The next call of set tries again`,
       );
     } finally {
       entry.isRestoring = false;
@@ -160,7 +160,7 @@ export class JobList {
     const signal = this.#stopping;
     const use = new SessionUse(this.#client, this.#folder);
     try {
-      const job = await use.retry(signal, (session) => readJob(session, path, { ...PATIENTLY, signal }));
+      const job = await use.retry(signal, (session) => readJob(session, path, { ...RECIPE_CALL_OPTIONS, signal }));
       // An edit during a run is not in the record yet, and must not be undone.
       return job && (job.instances.at(-1) ?? parseRecord(job.text, path));
     } finally {
@@ -172,7 +172,7 @@ export class JobList {
     const folder = this.#folder;
     const options = { ...this.#options, cron, timeZone: timeZone ?? folder.timeZone, path: folder.path };
     // A copy of the argument would take its signal.
-    const settings = settingsOf(name, options, (run) => this.#fn(Object.assign(run, { name })), folder.instance);
+    const settings = jobSettingsOf(name, options, (run) => this.#fn(Object.assign(run, { name })), folder.instance);
     return { ...settings, name: `${folder.name}/${name}`, isListed: true };
   }
 
@@ -187,12 +187,16 @@ export class JobList {
 /** A list of the wrong shape must not be taken for one from which all jobs were deleted. */
 function namesOf(definitions: unknown): Set<string> {
   const hint = "No job was changed. Pass a list such as [{ name: 'acme', cron: '0 3 * * *' }]";
-  if (!Array.isArray(definitions)) throw badArguments(`Invalid list of jobs: ${show(definitions)}`, hint);
+  if (!Array.isArray(definitions)) throw badArguments(`Invalid list of jobs: ${describeValue(definitions)}`, hint);
   const names = new Set<string>();
   for (const definition of definitions as readonly (JobDefinition | null)[]) {
     if (typeof definition?.name !== 'string')
-      throw badArguments(`The name of the job at index ${names.size} is not a string: ${show(definition?.name)}`, hint);
-    if (names.has(definition.name)) throw badArguments(`The list has the job ${show(definition.name)} twice`, hint);
+      throw badArguments(
+        `The name of the job at index ${names.size} is not a string: ${describeValue(definition?.name)}`,
+        hint,
+      );
+    if (names.has(definition.name))
+      throw badArguments(`The list has the job ${describeValue(definition.name)} twice`, hint);
     onlyKnown('A job definition', definition, DEFINITION_FIELDS);
     names.add(definition.name);
   }

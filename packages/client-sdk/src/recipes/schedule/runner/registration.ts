@@ -1,12 +1,12 @@
 import { isZklError } from '../../../base/api/zkl-error.js';
 import type { Session } from '../../../client/api/session.js';
-import { ensureFolder, giveBack, PATIENTLY, type OwnZnode } from '../../internal/ownership/own-znode.js';
+import { ensureParent, releaseZnode, RECIPE_CALL_OPTIONS, type OwnZnode } from '../../internal/ownership/own-znode.js';
 import { isSameExpression, newRecord, type Expression } from '../record/job-record.js';
-import { INSTANCES, LISTED_DATA, RUNNERS, RUNNERS_DATA } from '../record/job-znodes.js';
+import { INSTANCES, LISTED_DATA, RUNNERS_ZNODE, RUNNERS_DATA } from '../record/job-znodes.js';
 import type { Absences } from '../planning/off-period.js';
 import { paced } from './request-pacing.js';
 import type { JobSettings } from '../job-settings.js';
-import { errorOfCall, failAs } from '../../internal/reword-error.js';
+import { rewordError, failAs } from '../../internal/reword-error.js';
 
 /** An instance's child of `instances`. It outlives errors, because its age has a meaning. */
 export class Registration {
@@ -48,7 +48,7 @@ export class Registration {
   async #delete(): Promise<void> {
     const stored = this.#stored;
     this.#stored = undefined;
-    if (stored !== undefined) await giveBack(stored.session, stored).catch(() => undefined);
+    if (stored !== undefined) await releaseZnode(stored.session, stored).catch(() => undefined);
   }
 
   #inOrder<T>(step: () => Promise<T>): Promise<T> {
@@ -65,20 +65,20 @@ export class Registration {
     if (this.#hasRegistered && previous === undefined) this.#absences = undefined;
     // The durations count back from the write's arrival, so measure them after an outage has ended.
     if (this.#absences !== undefined)
-      await session.exists(path, { ...PATIENTLY, consistency: 'linearizable', signal: this.#retiring });
+      await session.exists(path, { ...RECIPE_CALL_OPTIONS, consistency: 'linearizable', signal: this.#retiring });
     const onMs = isListed === true ? Math.round(performance.now() - this.#createdAtMs) : undefined;
     const steps = session.transaction();
     if (previous !== undefined) steps.when(previous.path, { czxid: previous.czxid }).delete(previous.path);
     steps
       .create(path, JSON.stringify(newRecord(settings)), { ifAbsent: true })
-      .create(`${path}/${RUNNERS}`, RUNNERS_DATA, { ifAbsent: true })
+      .create(`${path}/${RUNNERS_ZNODE}`, RUNNERS_DATA, { ifAbsent: true })
       .create(`${path}/${INSTANCES}`, null, { ifAbsent: true })
       .set(`${path}/${INSTANCES}`, isListed === true ? LISTED_DATA : null)
       .create(`${path}/${INSTANCES}/instance-`, JSON.stringify({ ...fields, ...this.#absences, onMs }), {
         mode: 'ephemeralSequential',
       });
     try {
-      const created = (await steps.otherwise().commit(PATIENTLY)).results.at(-1);
+      const created = (await steps.otherwise().commit(RECIPE_CALL_OPTIONS)).results.at(-1);
       this.#hasRegistered = true;
       this.#stored =
         created?.kind === 'created'
@@ -87,8 +87,8 @@ export class Registration {
       if (this.#stored !== undefined) return this.#stored;
     } catch (error) {
       const parent = path.slice(0, path.lastIndexOf('/'));
-      if (!isZklError(error, 'NO_NODE') || parent === '') throw errorOfCall('schedule', error);
-      await ensureFolder(session, parent).catch(failAs('schedule'));
+      if (!isZklError(error, 'NO_NODE') || parent === '') throw rewordError('schedule', error);
+      await ensureParent(session, parent).catch(failAs('schedule'));
     }
     return await this.#write(session, settings);
   }

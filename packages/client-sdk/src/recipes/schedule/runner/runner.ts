@@ -9,11 +9,11 @@ import { enclosingTasks, outsideTasks, type Task } from '../../../engine/work/ta
 import { Contender, lostError } from '../../lock-queue/contender.js';
 import { diagnosticsOf } from '../../internal/internals-of.js';
 import { pause } from '../../internal/retry.js';
-import { createReadiness } from '../../internal/ready-promise.js';
+import { createReadyPromise } from '../../internal/ready-promise.js';
 import { SessionUse } from '../../internal/sessions/shared-session.js';
 import { untilAborted } from '../../internal/until-aborted.js';
 import { Attempt } from './attempt.js';
-import { RUNNERS } from '../record/job-znodes.js';
+import { RUNNERS_ZNODE } from '../record/job-znodes.js';
 import { paced } from './request-pacing.js';
 import { plan } from '../planning/plan.js';
 import type { Absences } from '../planning/off-period.js';
@@ -21,7 +21,7 @@ import { noteSession, postponeSkipUntil } from '../planning/reconnect-grace.js';
 import { Registration } from './registration.js';
 import type { JobSettings } from '../job-settings.js';
 import { planMove } from '../planning/rebalance.js';
-import { isSkewed, Turn, type Reading } from './fenced-job.js';
+import { isSkewed, FencedJob, type Reading } from './fenced-job.js';
 import { watchOrPoll } from './watch-or-poll.js';
 
 /** The delay after an error that only an operator can resolve doubles within these limits. */
@@ -40,7 +40,7 @@ export class Runner {
   /** It aborts `#retiring`, and also stops an attempt. */
   readonly #stopping: AbortSignal;
   readonly #retiring = new AbortController();
-  readonly #ready = createReadiness();
+  readonly #ready = createReadyPromise();
   readonly #finished: Promise<void>;
   readonly #registration: Registration;
   #settings: JobSettings;
@@ -120,8 +120,8 @@ export class Runner {
     const { path, instance } = this.#settings;
     noteSession(session);
     await untilAborted(this.#registration.ensure(session, this.#settings), signal);
-    const terms = {
-      folder: `${path}/${RUNNERS}`,
+    const queueOptions = {
+      parentPath: `${path}/${RUNNERS_ZNODE}`,
       isParentRequired: true,
       prefix: LOCK_ENTRY_PREFIX,
       call: 'schedule',
@@ -129,15 +129,15 @@ export class Runner {
       // `Turn.read` does. A second watch would halve the jobs that fit after a reconnect.
       checksOwnEntry: true,
     };
-    let entry = await Contender.join(session, terms, signal, true);
+    let entry = await Contender.join(session, queueOptions, signal, true);
     this.#ready.resolve();
     try {
       for (;;) {
         if (!(await watchOrPoll(session, path, signal, () => entry.untilFree(signal)))) throw lostError(path);
-        const turn = new Turn(session, entry, path, instance);
+        const turn = new FencedJob(session, entry, path, instance);
         if ((await this.#serve(turn, signal)) === 'ran') return;
         // Rejoin before leaving, so that the next instance cannot pass too and rejoin ahead.
-        entry = await Contender.join(session, terms, signal, true);
+        entry = await Contender.join(session, queueOptions, signal, true);
         await untilAborted(turn.entry.leave(), signal);
       }
     } catch (error) {
@@ -148,7 +148,7 @@ export class Runner {
   }
 
   /** Keeps the record up to date until an attempt is due, and runs that or passes the turn on. */
-  async #serve(turn: Turn, signal: AbortSignal): Promise<'ran' | 'passed'> {
+  async #serve(turn: FencedJob, signal: AbortSignal): Promise<'ran' | 'passed'> {
     for (;;) {
       const settings = this.#settings;
       const own = await untilAborted(this.#registration.ensure(turn.session, settings), signal);

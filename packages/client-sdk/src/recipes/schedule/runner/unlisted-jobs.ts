@@ -3,7 +3,7 @@ import type { Client } from '../../../client/api/client.js';
 import type { Session } from '../../../client/api/session.js';
 import { diagnosticsOf } from '../../internal/internals-of.js';
 import { pause } from '../../internal/retry.js';
-import { PATIENTLY } from '../../internal/ownership/own-znode.js';
+import { RECIPE_CALL_OPTIONS } from '../../internal/ownership/own-znode.js';
 import { SessionUse } from '../../internal/sessions/shared-session.js';
 import { INSTANCES, LISTED_DATA } from '../record/job-znodes.js';
 import { Schedules } from '../admin/schedules.js';
@@ -89,7 +89,10 @@ export class UnlistedJobs {
     if (this.#compared !== listed) {
       for (const name of this.#droppedAt.keys()) this.#candidates.add(name);
       try {
-        for await (const { name } of session.children(this.#folder.path, { ...PATIENTLY, signal: this.#stopping }))
+        for await (const { name } of session.children(this.#folder.path, {
+          ...RECIPE_CALL_OPTIONS,
+          signal: this.#stopping,
+        }))
           if (!listed.has(name)) this.#candidates.add(name);
       } catch (error) {
         if (!isZklError(error, 'NO_NODE')) throw error;
