@@ -4,7 +4,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { SERVER_NODE_FLAGS } from '@zkl/server/internal/launch';
+import { SERVER_NODE_FLAGS } from '@zkl/server/internal/command-line';
 import * as files from '../../packages/zookeeper/src/testing/test-files.js';
 import { buildProgram } from '../../tests/build/build-program.js';
 import { freePort } from '../../tests/support/ports.js';

@@ -2,7 +2,7 @@
 /** Checks the files that are made from the chart: the manifests, the package and the alerts. */
 import { appendFileSync, cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { pageOf } from '@zkl/client-sdk/internal/problems';
+import { pageOf } from '@zkl/console/internal/problems';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { fileWith } from '../auth/support.js';

@@ -2,7 +2,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { createClient, type Client } from '@zkl/client-sdk';
-import type { Problem } from '@zkl/client-sdk/internal/problems';
+import type { Problem } from '@zkl/console/internal/problems';
 import { freshProgram } from '@zkl/dev-tools/fresh-program';
 import { expect } from 'vitest';
 import { zkl, type Run } from '../cli/run-zkl.js';

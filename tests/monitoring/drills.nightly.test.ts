@@ -1,5 +1,5 @@
 // Causes each problem on real servers, and does what `zkl status` advises.
-import { PROBLEMS, type ProblemName } from '@zkl/client-sdk/internal/problems';
+import { PROBLEMS, type ProblemName } from '@zkl/console/internal/problems';
 import { expect, it } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { until } from '../support/until.js';

@@ -2,7 +2,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { schedule } from '@zkl/client-sdk';
-import type { Problem, ProblemName } from '@zkl/client-sdk/internal/problems';
+import type { Problem, ProblemName } from '@zkl/console/internal/problems';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { Schedules } from '@zkl/client-sdk/recipes/schedule';
 import type { ServerDependencies } from '@zkl/server/testing';

@@ -34,7 +34,6 @@ const WITHOUT_ROW: readonly (readonly [owner: string, names: string])[] = [
   ['nest', 'InjectClient currentLock'],
   // The row of another name makes the same call.
   ['client', 'release'],
-  ['inspect', 'findHeldLock'],
   ['Redlock', 'release'],
   ['Redlock4', 'acquire acquireWithOptions unlock release'],
 ];

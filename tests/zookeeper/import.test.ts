@@ -3,7 +3,7 @@ import { readdir, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { firstSeed } from '@zkl/dev-tools/seeds';
 import { createClient } from '@zkl/client-sdk';
-import { listChanges } from '@zkl/client-sdk/internal';
+import { listChanges } from '@zkl/client-sdk/internal/tools';
 import { compareZxids, LEVEL_OF_ZOOKEEPER } from '@zkl/wire';
 import { CREATE_FLAGS, requests } from '@zkl/zookeeper/testing';
 import { describe, expect, it } from 'vitest';

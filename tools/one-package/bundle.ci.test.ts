@@ -62,7 +62,7 @@ test('a command loads only the packages that every command needs', async () => {
   expect(largeBuiltins).toEqual(['node:crypto']);
 });
 
-test.each(['signals.js', 'internal/jobs.js'])('%s does not load the client', async (file) => {
+test.each(['internal/signals.js', 'internal/jobs.js'])('%s does not load the client', async (file) => {
   expect((await loadedBy(file)).code.length).toBeLessThanOrEqual(200_000);
 });
 

@@ -16,10 +16,8 @@ const INNER = ['cli', 'console', 'state-machine', 'wire', 'zookeeper'];
 /** Entry points that only zkl's own packages need, or that import Vitest. */
 const OMITTED = [
   'server/testing',
-  'server/internal/launch',
-  'server/internal/policy',
-  'server/internal/moment',
-  'server/internal/data-directory',
+  'server/internal/command-line',
+  'server/internal/files',
   'testing/virtual-time',
   'consensus/testing',
   'consensus/internal',

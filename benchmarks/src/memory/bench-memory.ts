@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { startProcessCluster, type ProcessCluster } from '@zkl/cli/cluster';
 import { createClient } from '@zkl/client-sdk';
 import { saveBackup } from '@zkl/client-sdk/backup';
-import { SERVER_NODE_FLAGS } from '@zkl/server/internal/launch';
+import { SERVER_NODE_FLAGS } from '@zkl/server/internal/command-line';
 import { until } from '../../../tests/support/until.js';
 import { buildZklPrograms } from '../compare/systems/zkl-programs.js';
 import { Cleanup } from '../locks/cleanup.js';

@@ -1,4 +1,4 @@
-import { rewriteCommandHint } from '@zkl/server/internal/launch';
+import { rewriteCommandHint } from '@zkl/server/internal/command-line';
 import { ClusterError } from './local-cluster/errors.js';
 import { CLUSTER_FOLDER, readClusterFile } from './local-cluster/state/cluster-file.js';
 import { CLUSTER_SIZE_MAX } from './local-cluster/cluster-size.js';

@@ -8,7 +8,7 @@ import { createRequire } from 'node:module';
 import { join, relative, resolve, sep } from 'node:path';
 
 /** Small entry points that are imported without the client, as by a server that counts jobs. */
-const STANDALONE = ['signals/index.ts', 'internal-jobs.ts'];
+const STANDALONE = ['internal-signals.ts', 'internal-jobs.ts'];
 /** With their imports, what the main entry shares with others. None imports a module of Node.js. */
 const SHARED = [
   'client/zkl-client.ts',

@@ -11,8 +11,8 @@ import {
   errorText,
   loggableError,
 } from '@zkl/client-sdk/internal';
+import { onAbort } from '@zkl/client-sdk/internal/signals';
 import { leaderTerms, type Holding } from '@zkl/client-sdk/recipes/leader-election';
-import { onAbort } from '@zkl/client-sdk/signals';
 
 /**
  * How long an instance stays out of the election after its method failed, so that another instance

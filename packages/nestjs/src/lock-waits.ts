@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Client } from '@zkl/client-sdk';
 import { drainOf } from '@zkl/client-sdk/internal';
-import { onAbort } from '@zkl/client-sdk/signals';
+import { onAbort } from '@zkl/client-sdk/internal/signals';
 
 const PROBE_INTERVAL_MS = 100;
 /** A short `drainTimeoutMs` must not make a healthy cluster look unreachable. */

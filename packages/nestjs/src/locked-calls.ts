@@ -11,8 +11,8 @@ import {
   withSignal,
   Work,
 } from '@zkl/client-sdk/internal';
+import { joinSignals, onAbort } from '@zkl/client-sdk/internal/signals';
 import { withLock, type Held, type WithLockOptions } from '@zkl/client-sdk/recipes/with-lock';
-import { joinSignals, onAbort } from '@zkl/client-sdk/signals';
 import { closeIfUnreachable } from './close-if-unreachable.js';
 import { LockWaits } from './lock-waits.js';
 

@@ -1,4 +1,4 @@
-import { onAbort } from '@zkl/client-sdk/signals';
+import { onAbort } from '@zkl/client-sdk/internal/signals';
 import { ExecutionError, ResourceLockedError } from './errors.js';
 import type { Lock } from './lock.js';
 

@@ -12,9 +12,6 @@
  * overdue.
  */
 import { isZklError, type CallOptions, type Client, type GetResult, type Transaction } from '@zkl/client-sdk';
-import { joinSignals } from '@zkl/client-sdk/signals';
-import { batchesOf, dataOf, FOLDER, parseData, pathOf, ttlOf } from './lease-znodes.js';
-import { LocalQueues, type LocalEntry } from './local-queues.js';
 import {
   acquireOrUndo,
   drainOf,
@@ -25,6 +22,9 @@ import {
   takeOver,
   type Work,
 } from '@zkl/client-sdk/internal';
+import { joinSignals } from '@zkl/client-sdk/internal/signals';
+import { batchesOf, dataOf, FOLDER, parseData, pathOf, ttlOf } from './lease-znodes.js';
+import { LocalQueues, type LocalEntry } from './local-queues.js';
 
 /** The longest deadline that the client accepts for a call, in milliseconds. */
 const TIMEOUT_MS_MAX = 3_600_000;

@@ -1,4 +1,4 @@
-import { onAbort } from '@zkl/client-sdk/signals';
+import { onAbort } from '@zkl/client-sdk/internal/signals';
 
 /** A waiter's entry in the local queue of a resource. */
 export interface LocalEntry {

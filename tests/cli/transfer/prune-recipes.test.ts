@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as zkl from '@zkl/client-sdk';
-import { LAYOUTS } from '@zkl/client-sdk/internal';
+import { LAYOUTS } from '@zkl/client-sdk/internal/tools';
 import { OnlyOne } from '@zkl/nestjs';
 import { zklCoordinator } from '@zkl/node-cron';
 import { Redlock } from '@zkl/redlock';

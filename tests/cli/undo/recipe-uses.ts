@@ -1,6 +1,6 @@
 /** How an application uses each recipe, and what it may expect of that recipe after an `undo`. */
 import * as zkl from '@zkl/client-sdk';
-import type { LAYOUTS } from '@zkl/client-sdk/internal';
+import type { LAYOUTS } from '@zkl/client-sdk/internal/tools';
 import { expect } from 'vitest';
 import type { Random } from '../../robustness/workload/random.js';
 

@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createClient, type Session } from '@zkl/client-sdk';
-import { errorPartsOf } from '@zkl/client-sdk/internal';
+import { errorPartsOf } from '@zkl/client-sdk/internal/tools';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { withLock } from '@zkl/client-sdk/recipes/with-lock';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';

@@ -143,8 +143,6 @@ const UNCHECKED: [owner: string, names: string][] = [
   // A refusal would leave a server running, or a lock held.
   ['server.ZklServer', 'stop'],
   ['redlock.Redlock', 'release'],
-  // Only zkl's own tools call it.
-  ['inspect', 'findHeldLock'],
   // These have no options, or only compute a value.
   ['client', 'node onState onHistory'],
   ['transaction', 'check checkAbsent advanceSequence get exists'],

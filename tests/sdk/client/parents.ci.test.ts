@@ -8,7 +8,7 @@ import {
   type NodeClientOptions,
   type PutResult,
 } from '@zkl/client-sdk';
-import { errorPartsOf } from '@zkl/client-sdk/internal';
+import { errorPartsOf } from '@zkl/client-sdk/internal/tools';
 import { createClient as createWebClient } from '@zkl/client-sdk/web';
 import { CreateMode, ZnodeService } from '@zkl/protocol';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';

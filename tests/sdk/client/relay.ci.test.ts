@@ -1,5 +1,5 @@
 import { fromBinary } from '@bufbuild/protobuf';
-import { Relay } from '@zkl/client-sdk/channels';
+import { Relay } from '@zkl/client-sdk/internal/channels';
 import { StatusResponseSchema } from '@zkl/protocol';
 import { startTestCluster } from '@zkl/testing';
 import { expect, it } from 'vitest';

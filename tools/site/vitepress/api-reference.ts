@@ -8,12 +8,12 @@ import { publicPackages } from '../../packages.js';
 
 const WORK = 'tools/site/vitepress/dist';
 /** Entry points for zkl's own packages, and those that READMEs or `.proto` files describe. */
-const INTERNAL = /\/(?:internal|signals|channels|certificates|consensus|log-store|protocol)(?:\/|$)/;
+const INTERNAL = /\/(?:internal|certificates|consensus|log-store|protocol)(?:\/|$)/;
 /** Released exports of the other entry points that applications do not need. */
 const OMITTED = new Set([
   ...['createProcessLogger', 'formatAddress', 'parseAddress', 'parseMembers'],
   ...['isFollowFolder', 'isAfter', 'parseUntil', 'loadBackup', 'LoadedBackup', 'replayChanges', 'ChangeVisitor'],
-  ...['findHeldLock', 'findPathProblem', 'missingClientsNotes', 'compareDigests', 'servingNotes', 'securityNotes'],
+  ...['findPathProblem', 'missingClientsNotes', 'compareDigests', 'servingNotes', 'securityNotes'],
 ]);
 const sourcesUrl = process.env['SITE_SOURCES_URL'];
 

@@ -1,4 +1,4 @@
-import { joinSignals } from '@zkl/client-sdk/signals';
+import { joinSignals } from '@zkl/client-sdk/internal/signals';
 
 export const PEERS = ['etcd', 'zookeeper'] as const;
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-import { nudgeThreadPool } from '@zkl/server/internal/launch';
+import { nudgeThreadPool } from '@zkl/server/internal/command-line';
 import { hasAbandonedWork } from '../local-cluster/wait-until.js';
 import { COMPLETE_COMMAND } from '../completion/scripts.js';
 import { dieIfFileCallPending } from '../framework/exit-if-hung.js';

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { accessSync, constants, statSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { programOf, redactText } from '@zkl/client-sdk/internal';
+import { redactText, programOf } from '@zkl/client-sdk/internal/tools';
 import type { Output } from '../output/output.js';
 import { CommandError, EXIT_FAILED } from '../output/explain-error.js';
 import type { TerminationSignals } from '../framework/termination-signals.js';

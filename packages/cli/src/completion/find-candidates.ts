@@ -1,7 +1,7 @@
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Client, Child } from '@zkl/client-sdk';
-import { joinSignals, onAbort } from '@zkl/client-sdk/signals';
+import { joinSignals, onAbort } from '@zkl/client-sdk/internal/signals';
 import type { ValueType } from '../framework/command.js';
 import { joinPath } from '../framework/arguments/znode-paths.js';
 import { escapeName } from '../output/format-value.js';

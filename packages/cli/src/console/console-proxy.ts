@@ -27,7 +27,7 @@ export async function startConsoleProxy(
   { port, onLink }: ConsoleProxyOptions,
 ): Promise<AsyncDisposable> {
   const { serveConsole } = await import('@zkl/console');
-  const { Relay, unauthorizedError } = await import('@zkl/client-sdk/channels');
+  const { Relay, unauthorizedError } = await import('@zkl/client-sdk/internal/channels');
   // Importing node:http also loads Node.js's fetch, which would slow down every command.
   const { createServer } = await import('node:http');
   const relay = new Relay(client);

@@ -1,6 +1,6 @@
 /** Serves one call of the Connect protocol by passing it to the cluster. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { ConnectErrorJson, Relay } from '@zkl/client-sdk/channels';
+import type { ConnectErrorJson, Relay } from '@zkl/client-sdk/internal/channels';
 
 /** Twice the largest value that a cluster can allow: a transaction may compare and set one. */
 const REQUEST_BYTES_MAX = 33 * 1024 * 1024;

@@ -1,5 +1,5 @@
 import type { NodeClientOptions, TlsOptions } from '@zkl/client-sdk';
-import { clientVariable } from '@zkl/client-sdk/internal';
+import { clientVariable } from '@zkl/client-sdk/internal/tools';
 import { UsageError } from '../output/explain-error.js';
 
 /** How the command verifies servers, and how it authenticates to them. */

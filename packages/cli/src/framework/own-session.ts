@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { isZklError, type Session } from '@zkl/client-sdk';
-import { deferredCloseOf } from '@zkl/client-sdk/internal';
-import { joinSignals, onAbort } from '@zkl/client-sdk/signals';
+import { joinSignals, onAbort } from '@zkl/client-sdk/internal/signals';
+import { deferredCloseOf } from '@zkl/client-sdk/internal/tools';
 import { hexZxid } from '../base/format-zxid.js';
 import type { OptionSpec } from './command.js';
 import type { OptionValues } from './option-values.js';

@@ -2,7 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
 import type { TextDecoder } from 'node:util';
-import { VALUE_BYTES_LIMIT_MAX } from '@zkl/client-sdk/internal';
+import { VALUE_BYTES_LIMIT_MAX } from '@zkl/client-sdk/internal/tools';
 import { UsageError } from '../output/explain-error.js';
 import { decoderOf, withEncoding } from '../base/decode-text.js';
 

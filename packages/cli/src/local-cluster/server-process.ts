@@ -1,7 +1,7 @@
 import { open } from 'node:fs/promises';
 import { setTimeout } from 'node:timers/promises';
 import { renameFile } from '../base/rename-file.js';
-import { SERVER_NODE_FLAGS } from '@zkl/server/internal/launch';
+import { SERVER_NODE_FLAGS } from '@zkl/server/internal/command-line';
 import { ClusterError } from './errors.js';
 import { sizeOf } from './startup-errors.js';
 import type { ProcessEnd } from './process/process-end.js';

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { onAbort } from '@zkl/client-sdk/signals';
+import { onAbort } from '@zkl/client-sdk/internal/signals';
 import { ClusterError } from './errors.js';
 
 /** How long a poll may continue after the deadline: longer than its requests to servers take. */

@@ -7,9 +7,9 @@ import {
   servingNotes,
   type Note,
 } from '@zkl/client-sdk/inspect';
-import { majorityOf, witnessOfLeader } from '@zkl/client-sdk/internal';
-import type { Problem } from '@zkl/client-sdk/internal/problems';
-import { rewriteCommandHint, rewriteScriptHint } from '@zkl/server/internal/launch';
+import { majorityOf, witnessOfLeader } from '@zkl/console/internal';
+import type { Problem } from '@zkl/console/internal/problems';
+import { rewriteCommandHint, rewriteScriptHint } from '@zkl/server/internal/command-line';
 import { changedList, newestList, voterIdsOf } from '../local-cluster/members/member-list.js';
 import { lagOf } from '../local-cluster/members/member-status.js';
 import { formatProblems } from './problem-list.js';

@@ -1,5 +1,5 @@
 import { ZklError } from '@zkl/client-sdk';
-import type { errorPartsOf } from '@zkl/client-sdk/internal';
+import type { errorPartsOf } from '@zkl/client-sdk/internal/tools';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { ClusterError } from '../local-cluster/errors.js';
 import { explainError, formatExplanation, UsageError } from './explain-error.js';

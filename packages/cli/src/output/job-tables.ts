@@ -5,7 +5,7 @@ import {
   isRunningLong,
   jobStates,
   lastRunOf,
-} from '@zkl/client-sdk/internal';
+} from '@zkl/console/internal';
 import type { JobRun, JobStatus } from '@zkl/client-sdk/recipes/schedule';
 import { escapeName } from './format-value.js';
 import type { JsonObject } from './output.js';

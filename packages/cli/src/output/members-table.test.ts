@@ -1,5 +1,5 @@
 import type { ClusterMembers, Member, ServerStatus } from '@zkl/client-sdk';
-import { findProblems } from '@zkl/client-sdk/internal/problems';
+import { findProblems } from '@zkl/console/internal/problems';
 import { describe, expect, test } from 'vitest';
 import { formatCluster, jsonServer } from './cluster-table.js';
 import { formatMembers, jsonMembers, policyWarnings, removalWarnings } from './members-table.js';

@@ -1,5 +1,5 @@
 import type { ClusterMembers, Member, ServerStatus } from '@zkl/client-sdk';
-import type { Problem } from '@zkl/client-sdk/internal/problems';
+import type { Problem } from '@zkl/console/internal/problems';
 import { voterIdsOf } from '../local-cluster/members/member-list.js';
 import type { JsonObject } from './output.js';
 import { countOf } from './stat.js';

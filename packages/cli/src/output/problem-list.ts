@@ -1,4 +1,4 @@
-import type { NotChecked, Problem } from '@zkl/client-sdk/internal/problems';
+import type { NotChecked, Problem } from '@zkl/console/internal/problems';
 import { countOf } from './stat.js';
 import type { Style } from './style.js';
 import { wrap } from './wrap.js';

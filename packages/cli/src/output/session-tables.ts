@@ -1,5 +1,5 @@
 import type { LockEntry, LockInfo, SessionClient, SessionInfo } from '@zkl/client-sdk/inspect';
-import { isDisconnected } from '@zkl/client-sdk/internal';
+import { isDisconnected } from '@zkl/console/internal';
 import { asText, jsonValue, escapeName, formatValue } from './format-value.js';
 import type { JsonObject } from './output.js';
 import type { Style } from './style.js';

@@ -1,5 +1,5 @@
 import type { ServerStatus } from '@zkl/client-sdk';
-import type { ClusterFacts, MemberFacts } from '@zkl/client-sdk/internal/problems';
+import type { ClusterFacts, MemberFacts } from '@zkl/console/internal/problems';
 import { expect, it } from 'vitest';
 import { CatchUpWait } from './catch-up-wait.js';
 

@@ -1,5 +1,5 @@
 import type { ServerStatus } from '@zkl/client-sdk';
-import { indispensableVotersOf, type MemberFacts } from '@zkl/client-sdk/internal/problems';
+import { indispensableVotersOf, type MemberFacts } from '@zkl/console/internal/problems';
 import type { ClusterStatus } from './read-status.js';
 
 /**

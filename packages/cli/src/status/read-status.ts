@@ -1,13 +1,9 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Client, ClusterMembers, ServerStatus, ZklError } from '@zkl/client-sdk';
-import { errorPartsOf, witnessOfLeader } from '@zkl/client-sdk/internal';
-import {
-  readDataFacts,
-  readOverview,
-  type ClusterFacts,
-  type FullOverview,
-  type MemberFacts,
-} from '@zkl/client-sdk/internal/problems';
+import { readDataFacts, readOverview, type FullOverview } from '@zkl/client-sdk/internal/facts';
+import { errorPartsOf } from '@zkl/client-sdk/internal/tools';
+import { witnessOfLeader } from '@zkl/console/internal';
+import type { ClusterFacts, MemberFacts } from '@zkl/console/internal/problems';
 import { groupByHistory, statusesOf, type ServerRow } from '../output/server-row.js';
 import { changedList, newestList } from '../local-cluster/members/member-list.js';
 

@@ -1,4 +1,4 @@
-import { holdsAssignment, isBareContainer } from '@zkl/client-sdk/internal';
+import { holdsAssignment, isBareContainer } from '@zkl/client-sdk/internal/tools';
 import type { Entry } from './entry.js';
 
 /**

@@ -5,7 +5,7 @@
  * An item has no children, so nothing else uses that counter, and watches do not see it change.
  */
 
-import { isQueueItem } from '@zkl/client-sdk/internal';
+import { isQueueItem } from '@zkl/client-sdk/internal/tools';
 import type { Entry } from './entry.js';
 
 /** The sequence counter of a copied item. */

@@ -10,7 +10,7 @@ import {
   LAYOUTS,
   listChanges,
   type UndoPolicy,
-} from '@zkl/client-sdk/internal';
+} from '@zkl/client-sdk/internal/tools';
 import { callOptions, type Context } from '../framework/context.js';
 import { isCopiedItem } from './copied-items.js';
 import {

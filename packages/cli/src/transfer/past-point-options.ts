@@ -1,8 +1,8 @@
 /** The values of flags that name a moment in the past, such as `--at` and `--since`. */
 import { isZklError } from '@zkl/client-sdk';
-import { type ChangeListing, listChanges } from '@zkl/client-sdk/internal';
+import { type ChangeListing, listChanges } from '@zkl/client-sdk/internal/tools';
+import { clockProblem, parseZxidOrTime } from '@zkl/server/internal/command-line';
 import type { Until } from '@zkl/server/backup';
-import { clockProblem, parseZxidOrTime } from '@zkl/server/internal/moment';
 import { counterOf, epochOf, formatZxid, hexZxid } from '../base/format-zxid.js';
 import { callOptions, type Context } from '../framework/context.js';
 import type { TypedZxid } from '../framework/arguments/option-parsers.js';

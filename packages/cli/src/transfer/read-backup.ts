@@ -30,8 +30,7 @@ export interface BackupSubtree extends Snapshot {
 /** The functions that read the kind of source which `--from` names. */
 export async function readerOf(from: string) {
   const { BackupError, loadBackup, replayChanges } = await import('@zkl/server/backup');
-  const { isDataDirectory, loadDataDirectory, replayDataDirectory } =
-    await import('@zkl/server/internal/data-directory');
+  const { isDataDirectory, loadDataDirectory, replayDataDirectory } = await import('@zkl/server/internal/files');
   const isDirectory = await isDataDirectory(from);
   const load = isDirectory ? loadDataDirectory : loadBackup;
   return {

@@ -1,4 +1,4 @@
-import { isQueueItem } from '@zkl/client-sdk/internal';
+import { isQueueItem } from '@zkl/client-sdk/internal/tools';
 import { isCopiedItem } from './copied-items.js';
 import { Ancestors } from './entry.js';
 import { refused } from './errors.js';

@@ -1,5 +1,5 @@
 import { type Client, isZklError } from '@zkl/client-sdk';
-import { isQueueItem } from '@zkl/client-sdk/internal';
+import { isQueueItem } from '@zkl/client-sdk/internal/tools';
 import { answer, callOptions, type Context } from '../framework/context.js';
 import { CommandError, EXIT_FAILED, EXIT_OK, EXIT_UNKNOWN, explainError, NO_EFFECT } from '../output/explain-error.js';
 import type { JsonObject } from '../output/output.js';

@@ -1,5 +1,5 @@
 import { type CallOptions, type Client, isZklError, type Transaction } from '@zkl/client-sdk';
-import { IMPLICIT_CONTAINER } from '@zkl/client-sdk/internal';
+import { IMPLICIT_CONTAINER } from '@zkl/client-sdk/internal/tools';
 import { CommandError } from '../output/explain-error.js';
 import { hexZxid } from '../base/format-zxid.js';
 import { containerCopyOf } from './container-copy.js';

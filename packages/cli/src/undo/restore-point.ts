@@ -1,6 +1,6 @@
 /** Finds the state that `undo` goes back to. */
 import { stat } from 'node:fs/promises';
-import type { ChangeListing } from '@zkl/client-sdk/internal';
+import type { ChangeListing } from '@zkl/client-sdk/internal/tools';
 import type { Until } from '@zkl/server/backup';
 import { epochOf, formatZxid, hexZxid } from '../base/format-zxid.js';
 import type { Context } from '../framework/context.js';

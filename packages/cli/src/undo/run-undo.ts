@@ -1,5 +1,5 @@
 import { stat } from 'node:fs/promises';
-import type { ChangeListing } from '@zkl/client-sdk/internal';
+import type { ChangeListing } from '@zkl/client-sdk/internal/tools';
 import { formatZxid, hexZxid } from '../base/format-zxid.js';
 import { canConfirm } from '../framework/confirm.js';
 import type { Context } from '../framework/context.js';

@@ -1,4 +1,4 @@
-import type { ChangeListing, PastChange } from '@zkl/client-sdk/internal';
+import type { ChangeListing, PastChange } from '@zkl/client-sdk/internal/tools';
 import { expect, it } from 'vitest';
 import type { Change } from './rules/decide-znode.js';
 import { revert } from './rules/revert-writes.js';

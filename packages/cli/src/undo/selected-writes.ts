@@ -1,5 +1,5 @@
 /** The writes that the user has named. `undo` takes back these, and never chooses others. */
-import type { ChangeListing, PastChange } from '@zkl/client-sdk/internal';
+import type { ChangeListing, PastChange } from '@zkl/client-sdk/internal/tools';
 import { hexZxid } from '../base/format-zxid.js';
 import { commandLine } from '../framework/hints/spell-command.js';
 import type { Context } from '../framework/context.js';

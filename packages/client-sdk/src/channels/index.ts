@@ -1,7 +1,9 @@
 /**
- * Builds a client on a custom message transport instead of a network connection. The simulator and
- * tests use this entry, and `zkl console` its relay. Unlike the rest of the package it is not
- * stable: it may change in any version.
+ * Builds a client on a custom message transport instead of a network connection, and relays calls
+ * for `zkl console`.
+ *
+ * Only `@zkl/cli`, the simulator and tests may import it. They require the exact version of the
+ * client, so even a patch release may change it.
  */
 export type {
   CancelCall,

@@ -3,7 +3,6 @@ export { missingClientsNotes, type ClientList, type ClientUsage } from './client
 export { clockNotes } from './clock-notes.js';
 export { findDeadlocks } from './deadlocks.js';
 export { escapeControls } from './escape-controls.js';
-export { findHeldLock } from './find-held-lock.js';
 export { Inspector } from './inspector.js';
 export { compareDigests, servingNotes } from './overview.js';
 export type * from './overview-types.js';

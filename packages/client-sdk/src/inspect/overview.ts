@@ -6,7 +6,7 @@ import { fieldsOf, toClusterMembers, toServerRole, toServerStatus } from '../eng
 import { toClusterLevel } from '../engine/codec/level-codec.js';
 import { clockNotes } from './clock-notes.js';
 import type { DigestComparison, MemberOverview, Note, Overview } from './overview-types.js';
-import type { Finding } from './problems/facts.js';
+import type { Finding } from './facts/facts.js';
 import { securityNotes } from './security-notes.js';
 
 export function toOverview(reply: OverviewResponse): Overview {

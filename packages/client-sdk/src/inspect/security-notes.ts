@@ -1,8 +1,8 @@
 import type { ServerStatus } from '../base/api/cluster-results.js';
 import type { SecurityStatus } from '../base/api/credentials.js';
 import type { Note } from './overview-types.js';
-import type { Finding } from './problems/facts.js';
-import { THRESHOLDS } from './problems/thresholds.js';
+import type { Finding } from './facts/facts.js';
+import { THRESHOLDS } from './facts/thresholds.js';
 
 type Server = Pick<ServerStatus, 'serverId' | 'security'>;
 

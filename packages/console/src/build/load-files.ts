@@ -21,7 +21,7 @@ const CONTENT_TYPES: Readonly<Record<string, string>> = {
 
 /**
  * esbuild puts a module into the first script if that can reach it, even through an export that it
- * does not use. Pages therefore import recipes from `@zkl/client-sdk/internal`.
+ * does not use. Pages therefore import recipes from `@zkl/client-sdk/internal/tools`.
  */
 const withoutRecipeExports: esbuild.Plugin = {
   name: 'without recipe exports',

@@ -1,4 +1,4 @@
-import type { StreamEnd, UnaryResult } from '@zkl/client-sdk/channels';
+import type { StreamEnd, UnaryResult } from '@zkl/client-sdk/internal/channels';
 
 /** What a client sends on a simulated connection. `id` identifies the call or the stream. */
 export type ClientMessage =

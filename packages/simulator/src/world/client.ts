@@ -1,5 +1,5 @@
 import type { Client, Session } from '@zkl/client-sdk';
-import { createClientOver } from '@zkl/client-sdk/channels';
+import { createClientOver } from '@zkl/client-sdk/internal/channels';
 import type { Machine, Random } from '@zkl/testing/virtual-time';
 import type { Trace } from '../shared/trace.js';
 import type { CommittedLog } from '../shared/committed-log.js';

@@ -1,4 +1,4 @@
-import type { ClientBounds } from '@zkl/client-sdk/channels';
+import type { ClientBounds } from '@zkl/client-sdk/internal/channels';
 import type { ServerBounds } from '@zkl/server/testing';
 import { Random } from '@zkl/testing/virtual-time';
 

@@ -13,7 +13,7 @@ import type {
   StreamListener,
   UnaryMethod,
   UnaryResult,
-} from '@zkl/client-sdk/channels';
+} from '@zkl/client-sdk/internal/channels';
 import type { VirtualProcess } from '@zkl/testing/virtual-time';
 import { sizeOf, type ClientMessage, type ServerMessage } from './call-messages.js';
 import { ServerConnection, type CallServer } from './server-connection.js';

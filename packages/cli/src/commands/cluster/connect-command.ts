@@ -1,4 +1,4 @@
-import type { Problem } from '@zkl/client-sdk/internal/problems';
+import type { Problem } from '@zkl/console/internal/problems';
 import { CommandError } from '../../output/explain-error.js';
 import { formatCluster, jsonServer } from '../../output/cluster-table.js';
 import type { ServerRow } from '../../output/server-row.js';

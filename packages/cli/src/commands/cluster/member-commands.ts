@@ -1,5 +1,5 @@
 import type { ClusterMembers } from '@zkl/client-sdk';
-import type { FullOverview } from '@zkl/client-sdk/internal/problems';
+import type { FullOverview } from '@zkl/client-sdk/internal/facts';
 import { identifyEndpoints } from '../../local-cluster/members/identify-endpoints.js';
 import { preferLeadersList } from '../../local-cluster/members/leader-member-list.js';
 import { spellCommand } from '../../framework/hints/spell-command.js';
@@ -59,7 +59,7 @@ export const memberCommands: readonly CommandSpec[] = [
 async function listMembers(context: Context): Promise<void> {
   const { connection, output } = context;
   const list = await readMembers(context);
-  const { findProblems, toleratedFailuresOf } = await import('@zkl/client-sdk/internal/problems');
+  const { findProblems, toleratedFailuresOf } = await import('@zkl/console/internal/problems');
   const overview = list.leaderId === 0 ? undefined : await overviewIfAllowed(context, list);
   let { failuresTolerated } = list;
   if (failuresTolerated !== undefined && overview !== undefined) {
@@ -91,7 +91,7 @@ async function overviewIfAllowed(
   const call = { signal, timeoutMs: LEADER_TIMEOUT_MS };
   const identity = await client.cluster.whoami(call).catch(() => undefined);
   if (identity?.policyEnforced && !identity.clusterRights.includes('observe')) return undefined;
-  const { readOverview } = await import('@zkl/client-sdk/internal/problems');
+  const { readOverview } = await import('@zkl/client-sdk/internal/facts');
   // A follower may not reach all the others.
   const address = list.members.find(({ serverId: id }) => id === list.leaderId && id === list.serverId)?.address;
   return readOverview(client, { ...call, address }).catch(() => undefined);

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Client } from '@zkl/client-sdk';
-import { notCheckedOf, observationsOf, PROBLEMS, findProblems, serverNotesOf } from '@zkl/client-sdk/internal/problems';
-import { joinSignals } from '@zkl/client-sdk/signals';
+import { joinSignals } from '@zkl/client-sdk/internal/signals';
+import { notCheckedOf, observationsOf, PROBLEMS, findProblems, serverNotesOf } from '@zkl/console/internal/problems';
 import { CatchUpWait } from '../../status/catch-up-wait.js';
 import { readStatus } from '../../status/read-status.js';
 import type { Context } from '../../framework/context.js';

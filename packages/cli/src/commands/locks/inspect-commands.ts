@@ -1,6 +1,6 @@
 import { findDeadlocks, Inspector, type LockInfo, type SessionInfo } from '@zkl/client-sdk/inspect';
-import { conflictNote } from '@zkl/client-sdk/internal';
-import { readZxid } from '@zkl/server/internal/moment';
+import { conflictNote } from '@zkl/console/internal';
+import { readZxid } from '@zkl/server/internal/command-line';
 import { escapeName } from '../../output/format-value.js';
 import { CommandError, UsageError } from '../../output/explain-error.js';
 import { formatLocks, formatSessions, formatSpan, jsonLock, jsonSession } from '../../output/session-tables.js';

@@ -1,4 +1,4 @@
-import { PREVIEW_COUNT_MAX } from '@zkl/client-sdk/internal';
+import { PREVIEW_COUNT_MAX } from '@zkl/client-sdk/internal/tools';
 import { previewSchedule } from '@zkl/client-sdk/recipes/schedule';
 import { type CommandSpec, defineCommand } from '../../framework/command.js';
 import { integerIn } from '../../framework/arguments/option-parsers.js';

@@ -1,7 +1,7 @@
 import type { ClientLogger } from '@zkl/client-sdk';
-import { hasEnded } from '@zkl/client-sdk/internal';
+import { onAbort } from '@zkl/client-sdk/internal/signals';
+import { hasEnded } from '@zkl/client-sdk/internal/tools';
 import { schedule, type ScheduledRun, type ScheduleOptions } from '@zkl/client-sdk/recipes/schedule';
-import { onAbort } from '@zkl/client-sdk/signals';
 import { requireProgram } from '../../child-process/user-command.js';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
 import type { OptionValues } from '../../framework/option-values.js';

@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 import { isZklError, type CallOptions } from '@zkl/client-sdk';
-import { listJobs, SCHEDULES_PATH } from '@zkl/client-sdk/internal';
+import { listJobs, SCHEDULES_PATH } from '@zkl/client-sdk/internal/tools';
 import { Schedules, type JobStatus } from '@zkl/client-sdk/recipes/schedule';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
 import type { OptionValues } from '../../framework/option-values.js';

@@ -1,6 +1,6 @@
 import { createReadStream, fstatSync } from 'node:fs';
 import { addAbortSignal } from 'node:stream';
-import { VALUE_BYTES_LIMIT_MAX } from '@zkl/client-sdk/internal';
+import { VALUE_BYTES_LIMIT_MAX } from '@zkl/client-sdk/internal/tools';
 import { invisibleBytesOf } from '../../base/decode-text.js';
 import { UsageError } from '../../output/explain-error.js';
 import { hasSyntax, loadSyntaxCheck } from '../../transfer/check-syntax.js';

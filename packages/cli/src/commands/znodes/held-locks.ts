@@ -1,4 +1,4 @@
-import { findHeldLock } from '@zkl/client-sdk/inspect';
+import { findHeldLock } from '@zkl/client-sdk/internal/tools';
 import { callOptions, type Context } from '../../framework/context.js';
 import { escapeName } from '../../output/format-value.js';
 import { countOf } from '../../output/stat.js';

@@ -1,5 +1,5 @@
 /** What `history` shows of a whole subtree, from the servers' change history. */
-import type { PastChange } from '@zkl/client-sdk/internal';
+import type { PastChange } from '@zkl/client-sdk/internal/tools';
 import { formatZxid, hexZxid } from '../../base/format-zxid.js';
 import { commandLine } from '../../framework/hints/spell-command.js';
 import { callOptions, type Context } from '../../framework/context.js';

@@ -1,5 +1,5 @@
 import type { Client, SnapshotNode, WatchEvent } from '@zkl/client-sdk';
-import { programOf } from '@zkl/client-sdk/internal';
+import { programOf } from '@zkl/client-sdk/internal/tools';
 import { jsonValue, escapeName, formatValue } from '../../output/format-value.js';
 import { UsageError } from '../../output/explain-error.js';
 import { jsonZxid } from '../../output/result-metadata.js';

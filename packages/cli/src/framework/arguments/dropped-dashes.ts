@@ -1,4 +1,4 @@
-import { dropsDashes } from '@zkl/server/internal/launch';
+import { dropsDashes } from '@zkl/server/internal/command-line';
 import { UsageError } from '../../output/explain-error.js';
 import type { CommandSpec } from '../command.js';
 import { parseInvocation } from './parse-invocation.js';

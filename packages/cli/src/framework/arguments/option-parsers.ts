@@ -1,6 +1,6 @@
 import { isZklError, type NodeClientOptions } from '@zkl/client-sdk';
-import { parseEndpoints } from '@zkl/client-sdk/internal';
-import { readZxidMoment } from '@zkl/server/internal/moment';
+import { parseEndpoints } from '@zkl/client-sdk/internal/tools';
+import { readZxidMoment } from '@zkl/server/internal/command-line';
 import { UsageError } from '../../output/explain-error.js';
 
 /** Returns a parser for an integer in `min .. max`. The parser throws UsageError. */

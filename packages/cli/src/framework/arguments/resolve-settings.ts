@@ -1,5 +1,5 @@
 import type { NodeClientOptions } from '@zkl/client-sdk';
-import { clientVariable } from '@zkl/client-sdk/internal';
+import { clientVariable } from '@zkl/client-sdk/internal/tools';
 import { ACCESS_FILES, resolveCredentials, type CredentialOptions } from '../credentials.js';
 import type { Flag, Settings } from '../context.js';
 import * as parsers from './option-parsers.js';

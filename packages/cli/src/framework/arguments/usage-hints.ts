@@ -1,4 +1,4 @@
-import { mayBePowerShell } from '@zkl/server/internal/launch';
+import { mayBePowerShell } from '@zkl/server/internal/command-line';
 import type { CommanderError } from 'commander';
 import { UsageError } from '../../output/explain-error.js';
 

@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { shellQuote } from '@zkl/client-sdk/internal';
+import { shellQuote } from '@zkl/console/internal';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { Connection, type Context } from '../context.js';
 import { toSettings } from '../arguments/resolve-settings.js';

@@ -1,7 +1,12 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { shellQuote } from '@zkl/client-sdk/internal';
-import { isOutsideProject, mayBePowerShell, rewriteCommandHint, rewriteScriptHint } from '@zkl/server/internal/launch';
+import { shellQuote } from '@zkl/console/internal';
+import {
+  isOutsideProject,
+  mayBePowerShell,
+  rewriteCommandHint,
+  rewriteScriptHint,
+} from '@zkl/server/internal/command-line';
 import { CLUSTER_FOLDER } from '../../local-cluster/state/cluster-file.js';
 import { ACCESS_FILES } from '../credentials.js';
 import type { Context, Flag, Settings } from '../context.js';

@@ -14,7 +14,7 @@ export async function completePolicy(
   credentials: SecretData,
 ): Promise<{ text: string; warnings: string[] }> {
   // Every command loads this file, and the parser takes long to load.
-  const { parsePolicy, policyWarnings } = await import('@zkl/server/internal/policy');
+  const { parsePolicy, policyWarnings } = await import('@zkl/server/internal/files');
   const rules = await readRules(json);
   const callers = { ...rules.callers };
   for (const name of ['ops', 'backup']) {

@@ -1,5 +1,5 @@
 import { join, resolve } from 'node:path';
-import { DEVELOPMENT_VARIABLE } from '@zkl/server/internal/launch';
+import { DEVELOPMENT_VARIABLE } from '@zkl/server/internal/command-line';
 import type { ClusterFile, ClusterFileMember } from '../state/cluster-file.js';
 import { tlsArgs } from '../config/cluster-tls.js';
 

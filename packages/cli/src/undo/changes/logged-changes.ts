@@ -1,5 +1,5 @@
 /** Lists the changes of a subtree from the log in a directory, as the servers do from memory. */
-import type { ChangeListing, PastChange } from '@zkl/client-sdk/internal';
+import type { ChangeListing, PastChange } from '@zkl/client-sdk/internal/tools';
 import type { ChangeVisitor, Moment } from '@zkl/server/backup';
 import { counterOf, epochOf } from '../../base/format-zxid.js';
 import type { Context } from '../../framework/context.js';

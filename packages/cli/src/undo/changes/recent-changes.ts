@@ -1,5 +1,5 @@
 import { type Client } from '@zkl/client-sdk';
-import { type ChangeListing, isJobChild, listChanges } from '@zkl/client-sdk/internal';
+import { type ChangeListing, isJobChild, listChanges } from '@zkl/client-sdk/internal/tools';
 import { callOptions, type Context } from '../../framework/context.js';
 import { type Entry, nameOf, parentOf, toAbsolute } from '../../transfer/entry.js';
 import type { Snapshot } from '../../transfer/read-snapshot.js';

@@ -1,4 +1,4 @@
-import type { ChangeListing, PastChange } from '@zkl/client-sdk/internal';
+import type { ChangeListing, PastChange } from '@zkl/client-sdk/internal/tools';
 import { expect, test } from 'vitest';
 import { lastChangesOf, linesOf, selectionOf } from './show-last-changes.js';
 import type { ZnodeChanges } from './znode-changes.js';

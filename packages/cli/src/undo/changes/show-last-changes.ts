@@ -2,7 +2,7 @@
  * The list of a subtree's last changes, from which the user chooses. A line only shortens the
  * list: it says which writes it has, and nothing is taken back unless the user names it.
  */
-import type { ChangeListing, PastChange } from '@zkl/client-sdk/internal';
+import type { ChangeListing, PastChange } from '@zkl/client-sdk/internal/tools';
 import { hexZxid } from '../../base/format-zxid.js';
 import type { Context } from '../../framework/context.js';
 import { escapeName } from '../../output/format-value.js';

@@ -1,4 +1,4 @@
-import type { PastChange } from '@zkl/client-sdk/internal';
+import type { PastChange } from '@zkl/client-sdk/internal/tools';
 import { expect, test, vi } from 'vitest';
 import type { Snapshot } from '../../transfer/read-snapshot.js';
 import { ZnodeChanges } from './znode-changes.js';

@@ -1,4 +1,4 @@
-import type { Attribution, PastChange, ZnodeValue, ZnodeChange } from '@zkl/client-sdk/internal';
+import type { Attribution, PastChange, ZnodeValue, ZnodeChange } from '@zkl/client-sdk/internal/tools';
 import { type Entry, isBelow, parentOf, toAbsolute, toRelative } from '../../transfer/entry.js';
 import type { Snapshot } from '../../transfer/read-snapshot.js';
 import { attributionOf, type Change, isSameValue } from '../rules/decide-znode.js';

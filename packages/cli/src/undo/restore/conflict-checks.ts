@@ -2,7 +2,7 @@
  * A transaction guards only the znodes that it writes, so it would miss any other change of the
  * subtree. These checks plan the undo again, and compare the writes that it then needs.
  */
-import type { ChangeListing } from '@zkl/client-sdk/internal';
+import type { ChangeListing } from '@zkl/client-sdk/internal/tools';
 import type { Context } from '../../framework/context.js';
 import { forEachItem, toAbsolute } from '../../transfer/entry.js';
 import { isWrite, plan, type Step } from '../../transfer/plan.js';

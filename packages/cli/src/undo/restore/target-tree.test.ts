@@ -1,4 +1,4 @@
-import type { ChangeListing, PastChange } from '@zkl/client-sdk/internal';
+import type { ChangeListing, PastChange } from '@zkl/client-sdk/internal/tools';
 import { describe, expect, test } from 'vitest';
 import { comparePaths, type Entry, isBelow, parentOf } from '../../transfer/entry.js';
 import type { Snapshot } from '../../transfer/read-snapshot.js';

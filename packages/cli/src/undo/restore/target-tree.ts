@@ -1,5 +1,5 @@
 /** Builds the subtree that `undo` writes, from the decisions about its znodes. */
-import { isBareContainer } from '@zkl/client-sdk/internal';
+import { isBareContainer } from '@zkl/client-sdk/internal/tools';
 import { type Entry, isBelow, isSameData, parentOf, toAbsolute, toRelative, type Tree } from '../../transfer/entry.js';
 import { pairs } from '../../transfer/plan.js';
 import { findSkippedSequences } from '../../transfer/sequence-counters.js';

@@ -1,4 +1,4 @@
-import { listChanges } from '@zkl/client-sdk/internal';
+import { listChanges } from '@zkl/client-sdk/internal/tools';
 import { hexZxid } from '../../base/format-zxid.js';
 import { commandLine } from '../../framework/hints/spell-command.js';
 import { canConfirm, confirm } from '../../framework/confirm.js';

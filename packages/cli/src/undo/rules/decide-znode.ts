@@ -11,7 +11,7 @@ import {
   type UndoPolicy,
   type ZnodeValue,
   type ZnodeChange,
-} from '@zkl/client-sdk/internal';
+} from '@zkl/client-sdk/internal/tools';
 import type { Entry } from '../../transfer/entry.js';
 import type { Remark } from './znode-warnings.js';
 

@@ -1,4 +1,4 @@
-import { isBareContainer, type KeepLatest, type UndoPolicy } from '@zkl/client-sdk/internal';
+import { isBareContainer, type KeepLatest, type UndoPolicy } from '@zkl/client-sdk/internal/tools';
 import { type Entry, parentOf } from '../../transfer/entry.js';
 import { RECIPES } from '../../transfer/mark-recipes.js';
 

@@ -1,5 +1,5 @@
 /** `undo --to` and `--by`: takes back some writes, and leaves all others. */
-import { isBareContainer, type UndoPolicy } from '@zkl/client-sdk/internal';
+import { isBareContainer, type UndoPolicy } from '@zkl/client-sdk/internal/tools';
 import { type Entry, isSameData } from '../../transfer/entry.js';
 import { type Change, type DecisionContext, decide, type Decision, type Versions } from './decide-znode.js';
 import { isSelected, type Selection } from '../selected-writes.js';

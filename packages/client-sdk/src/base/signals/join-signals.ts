@@ -24,7 +24,7 @@ export const dispose: typeof Symbol.dispose = Symbol.dispose ?? (Symbol.for('Sym
  *
  * @example
  * ```ts
- * import { joinSignals } from '@zkl/client-sdk/signals';
+ * import { joinSignals } from '@zkl/client-sdk/internal/signals';
  *
  * const stop = new AbortController();
  * using either = joinSignals([stop.signal], 5_000);

@@ -1,6 +1,6 @@
 import type { MemberOverview, MemberStatus, Overview, RoleChange } from '@zkl/client-sdk/inspect';
-import { memberStateOf } from '@zkl/client-sdk/internal/health';
 import { describe, expect, it } from 'vitest';
+import { memberStateOf } from '../../status/quorum.js';
 import { gridValues } from './chart-scale.js';
 import { eventsOf } from './events.js';
 import { notesOf, summarizeHealth } from './health.js';

@@ -1,13 +1,7 @@
 import type { Note, Overview } from '@zkl/client-sdk/inspect';
-import {
-  isServing,
-  majorityOf,
-  memberStateOf,
-  spareVotersOf,
-  toleratedFailuresOf,
-  type MemberState,
-} from '@zkl/client-sdk/internal/health';
-import type { Problem } from '@zkl/client-sdk/internal/problems';
+import type { Problem } from '../../status/find-problems.js';
+import { toleratedFailuresOf } from '../../status/peer-links.js';
+import { isServing, majorityOf, memberStateOf, spareVotersOf, type MemberState } from '../../status/quorum.js';
 import { duration, plural } from '../format.js';
 import { votersOf } from './members.js';
 

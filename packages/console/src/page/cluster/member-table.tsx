@@ -1,7 +1,7 @@
 import type { MemberOverview, Overview } from '@zkl/client-sdk/inspect';
-import { memberStateOf } from '@zkl/client-sdk/internal/health';
 import type { ComponentType } from 'preact';
 import { useState } from 'preact/hooks';
+import { memberStateOf } from '../../status/quorum.js';
 import { bytes, count, epochClass, escapeControls, shortDuration } from '../format.js';
 import { mayInCluster } from '../app-shell/connection.js';
 import { Zxid } from '../ui/zxid.js';

@@ -1,12 +1,7 @@
 /** What the cluster page says about one member. */
 import type { MemberOverview, Overview } from '@zkl/client-sdk/inspect';
-import {
-  indispensableVotersOf,
-  isServing,
-  memberStateOf,
-  spareVotersOf,
-  type MemberState,
-} from '@zkl/client-sdk/internal/health';
+import { indispensableVotersOf } from '../../status/peer-links.js';
+import { isServing, memberStateOf, spareVotersOf, type MemberState } from '../../status/quorum.js';
 import { bytes, counterOf, epochOf, plural } from '../format.js';
 
 /** The CSS class that a member is drawn with. */

@@ -1,5 +1,5 @@
 import type { MemberOverview, Overview } from '@zkl/client-sdk/inspect';
-import { isServing, memberStateOf } from '@zkl/client-sdk/internal/health';
+import { isServing, memberStateOf } from '../../status/quorum.js';
 import { epochClass } from '../format.js';
 import { CROWN } from '../ui/icon.js';
 import { classOf } from './members.js';

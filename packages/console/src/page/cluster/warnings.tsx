@@ -1,12 +1,8 @@
 import { Inspector, type Overview } from '@zkl/client-sdk/inspect';
-import {
-  findProblems,
-  readDataFacts,
-  readOverview,
-  type Problem,
-  type ProblemName,
-} from '@zkl/client-sdk/internal/problems';
+import { readDataFacts, readOverview } from '@zkl/client-sdk/internal/facts';
 import { Info, TriangleAlert } from 'lucide';
+import type { ProblemName } from '../../status/catalog.js';
+import { findProblems, type Problem } from '../../status/find-problems.js';
 import { escapeControls, messageOf, plural } from '../format.js';
 import { usePolled } from '../app-shell/page-activity.js';
 import { serverNowMs } from '../app-shell/cluster-state.js';

@@ -1,8 +1,8 @@
 import type { LockEntry, LockInfo, LockMode, SessionInfo } from '@zkl/client-sdk/inspect';
-import { conflictNote } from '@zkl/client-sdk/internal';
 import { BookOpen, Crown, LayoutGrid, Lock, Ticket, TriangleAlert, type IconNode } from 'lucide';
 import type { ComponentChild } from 'preact';
 import { useState } from 'preact/hooks';
+import { conflictNote } from '../../texts/conflict-note.js';
 import { count, duration, escapeControls, hex, plural } from '../format.js';
 import { mayInCluster } from '../app-shell/connection.js';
 import { linkTo } from '../app-shell/view-links.js';

@@ -1,4 +1,4 @@
-import { Schedules, SCHEDULES_PATH } from '@zkl/client-sdk/internal';
+import { Schedules, SCHEDULES_PATH } from '@zkl/client-sdk/internal/tools';
 import { useState } from 'preact/hooks';
 import { escapeControls } from '../format.js';
 import { client, may } from '../app-shell/connection.js';

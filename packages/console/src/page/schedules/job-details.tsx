@@ -1,5 +1,5 @@
-import { describeInstances } from '@zkl/client-sdk/internal';
 import type { JobRun } from '@zkl/client-sdk/web';
+import { describeInstances } from '../../texts/job-summary.js';
 import { escapeControls, escapeLines } from '../format.js';
 import { may } from '../app-shell/connection.js';
 import { Empty } from '../ui/empty.js';

@@ -1,6 +1,6 @@
 /** The facts that both the list and a job's own view show. */
-import { describeRun, describeTook } from '@zkl/client-sdk/internal';
 import type { JobRun } from '@zkl/client-sdk/web';
+import { describeRun, describeTook } from '../../texts/job-summary.js';
 import { ago, duration, escapeControls, shortDuration } from '../format.js';
 import { serverNowMs } from '../app-shell/cluster-state.js';
 import type { Job } from './read-jobs.js';

@@ -1,5 +1,5 @@
-import { lastRunOf } from '@zkl/client-sdk/internal';
 import { useState } from 'preact/hooks';
+import { lastRunOf } from '../../texts/job-summary.js';
 import { count, escapeControls, escapeLines, plural } from '../format.js';
 import { linkTo } from '../app-shell/view-links.js';
 import { navigate } from '../app-shell/router.js';

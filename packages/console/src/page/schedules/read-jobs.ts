@@ -3,16 +3,15 @@
  * to decide what is overdue.
  */
 import {
-  isRunningLong,
-  jobStates,
   listJobs,
   readJob,
   RUNNERS_ZNODE,
   RUNNERS_DATA,
   SCHEDULES_PATH,
   jobStatusOf,
-} from '@zkl/client-sdk/internal';
+} from '@zkl/client-sdk/internal/tools';
 import type { Client, JobStatus } from '@zkl/client-sdk/web';
+import { isRunningLong, jobStates } from '../../texts/job-summary.js';
 import { serverNowMs } from '../app-shell/cluster-state.js';
 import { LOCAL } from '../app-shell/connection.js';
 import { childOf, nameOf, parentOf } from '../paths.js';

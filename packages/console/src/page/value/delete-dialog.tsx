@@ -1,4 +1,5 @@
-import { findHeldLock, type LockInfo } from '@zkl/client-sdk/inspect';
+import type { LockInfo } from '@zkl/client-sdk/inspect';
+import { findHeldLock } from '@zkl/client-sdk/internal/tools';
 import { useState } from 'preact/hooks';
 import { count, escapeControls, hex, plural } from '../format.js';
 import { usePolled } from '../app-shell/page-activity.js';

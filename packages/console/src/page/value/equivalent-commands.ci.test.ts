@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { execFileSync } from 'node:child_process';
-import { shellQuote } from '@zkl/client-sdk/internal/problems';
 import { describe, expect, it } from 'vitest';
+import { shellQuote } from '../../texts/shell-quote.js';
 import { createCommand, deleteCommand, quotaCommand, setCommand } from './equivalent-commands.js';
 import { parseQuota, parseTtl } from './form-numbers.js';
 import { encodeText } from './value-text.js';

@@ -1,6 +1,6 @@
 /** The `zkl` commands that are equivalent to the page's writes, quoted for a POSIX shell. */
-import { INVISIBLE, shellQuote } from '@zkl/client-sdk/internal/problems';
 import type { Quota } from '@zkl/client-sdk/web';
+import { INVISIBLE, shellQuote } from '../../texts/shell-quote.js';
 import { hex } from '../format.js';
 import { decodeText } from './value-text.js';
 import type { CreateSettings } from './writes.js';

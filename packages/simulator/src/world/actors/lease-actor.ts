@@ -1,5 +1,5 @@
 import { create, type DescMessage, type MessageInitShape, type MessageShape } from '@bufbuild/protobuf';
-import type { UnaryMethod, UnaryResult } from '@zkl/client-sdk/channels';
+import type { UnaryMethod, UnaryResult } from '@zkl/client-sdk/internal/channels';
 import { LockService, type AcquireResponse } from '@zkl/protocol';
 import type { WorldClient } from '../client.js';
 import type { LeaseSettings } from '../lease-settings.js';

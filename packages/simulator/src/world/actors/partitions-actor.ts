@@ -1,6 +1,6 @@
 import type { Session, SessionOptions } from '@zkl/client-sdk';
 import { withPartitions, type OwnedPartition } from '@zkl/client-sdk/recipes/partitions';
-import { joinSignals, onAbort } from '@zkl/client-sdk/signals';
+import { joinSignals, onAbort } from '@zkl/client-sdk/internal/signals';
 import type { WorldClient } from '../client.js';
 import { PARTITIONS_PATH, type PartitionSettings } from '../partition-settings.js';
 import type { WorkerRecord } from '../checker-records.js';

@@ -1,5 +1,5 @@
 import { fromBinary } from '@bufbuild/protobuf';
-import type { Channel } from '@zkl/client-sdk/channels';
+import type { Channel } from '@zkl/client-sdk/internal/channels';
 import { AttachResponseSchema, ClusterService, type AttachLeader } from '@zkl/protocol';
 
 type ReceivedList = Pick<AttachLeader, 'members' | 'membersZxid'>;

@@ -1,6 +1,6 @@
-import { escapeControls } from '../escape-controls.js';
-import type { ClusterFacts } from './facts.js';
-import { THRESHOLDS } from './thresholds.js';
+import { escapeControls } from '@zkl/client-sdk/inspect';
+import { THRESHOLDS } from '@zkl/client-sdk/internal/facts';
+import type { ClusterFacts } from './cluster-facts.js';
 
 /** The servers of a new cluster start within about this time of each other. */
 const START_SPREAD_MS = 30_000;

@@ -1,4 +1,10 @@
-/** What zkl's own programs need to start, and to name themselves. It does not load the server. */
+/**
+ * What `zkl` shares with `zkl-server` to start, to name itself and to read its arguments. Every
+ * command loads this entry, so it must not load the server.
+ *
+ * Only `@zkl/cli` and the benchmarks may import it. They require the exact version of the server,
+ * so even a patch release may change it.
+ */
 export { nudgeThreadPool } from '@zkl/log-store/internal';
 export { DEVELOPMENT_VARIABLE } from './base/process/launcher-variables.js';
 export { enableCompileCache } from './base/process/compile-cache.js';
@@ -10,3 +16,4 @@ export {
   rewriteCommandHint,
   rewriteScriptHint,
 } from './base/command-line/command-hints.js';
+export { clockProblem, parseZxidOrTime, readZxid, readZxidMoment } from './base/command-line/parse-zxid-or-time.js';

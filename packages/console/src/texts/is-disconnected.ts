@@ -1,4 +1,4 @@
-import type { SessionClient } from './session-types.js';
+import type { SessionClient } from '@zkl/client-sdk/inspect';
 
 /**
  * Whether a session's client has lost its connection. A lease of `LockService` never has a stream,

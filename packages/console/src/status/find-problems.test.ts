@@ -1,8 +1,8 @@
 import { create, type MessageInitShape } from '@bufbuild/protobuf';
 import { CheckDataResponseSchema, DiagnosticsSchema } from '@zkl/protocol/lean-inspect';
 import { expect, it } from 'vitest';
-import type { ClusterLevel, ServerStatus } from '../../base/api/cluster-results.js';
-import type { ClusterFacts, MemberFacts } from './facts.js';
+import type { ClusterLevel, ServerStatus } from '@zkl/client-sdk';
+import type { ClusterFacts, MemberFacts } from './cluster-facts.js';
 import { notCheckedOf } from './not-checked.js';
 import { observationsOf } from './observations.js';
 import { indispensableVotersOf, toleratedFailuresOf } from './peer-links.js';

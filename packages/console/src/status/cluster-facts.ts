@@ -1,7 +1,6 @@
-import type { CheckDataResponse, Diagnostics } from '@zkl/protocol/lean-inspect';
-import type { ClusterLevel, ServerStatus } from '../../base/api/cluster-results.js';
-import type { MemberOverview, Note } from '../overview-types.js';
-import type { ProblemName } from './catalog.js';
+import type { ClusterLevel, ServerStatus } from '@zkl/client-sdk';
+import type { MemberOverview } from '@zkl/client-sdk/inspect';
+import type { DataFacts, ServerReport } from '@zkl/client-sdk/internal/facts';
 
 /** What is known of one member. Its `serverId` is 0 if no server has reported it. */
 export interface MemberFacts extends Pick<
@@ -24,24 +23,6 @@ export interface QuorumFacts {
   readonly failuresTolerated: number | undefined;
 }
 
-/** What a server reports only in an overview. */
-export interface ServerReport {
-  readonly serverId: number;
-  readonly dataBytes: number;
-  /** 0 if there is no limit. */
-  readonly dataBytesMax: number;
-  readonly diagnostics: Diagnostics | undefined;
-  /** Why it has lost its leadership, for each recent time, oldest first. */
-  readonly lostLeaderships: readonly string[];
-  /** For how long it has served without a change of its role or epoch. 0 if it does not serve. */
-  readonly servingMs?: number;
-  /** The epoch in which this process first served. */
-  readonly firstEpoch?: number | undefined;
-}
-
-/** The problems in the data, with paths as the client sees them. */
-export type DataFacts = Omit<CheckDataResponse, '$typeName' | 'header'>;
-
 /** One look at a cluster. */
 export interface ClusterFacts extends QuorumFacts {
   readonly nowMs: number;
@@ -57,11 +38,4 @@ export interface ClusterFacts extends QuorumFacts {
   readonly duplicateIds?: readonly { readonly serverId: number; readonly addresses: readonly string[] }[];
   /** The cluster is one of `zkl cluster start`, whose commands can start its servers. */
   readonly isLocal?: boolean;
-}
-
-/** A line of `zkl status` about some servers. Those with a name are problems. */
-export interface Finding {
-  readonly name?: ProblemName | undefined;
-  readonly servers: readonly number[];
-  readonly note: Note;
 }

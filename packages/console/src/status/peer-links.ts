@@ -1,5 +1,5 @@
 /** The connections between voters. Followers need them only to elect the next leader. */
-import type { MemberFacts, QuorumFacts } from './facts.js';
+import type { MemberFacts, QuorumFacts } from './cluster-facts.js';
 import { isServing, majorityOf, memberStateOf, spareVotersOf } from './quorum.js';
 
 /** Bounds the search. It understates only the tolerance of nine voters or more. */

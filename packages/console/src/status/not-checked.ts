@@ -1,5 +1,6 @@
+import { REQUEST_FAILED } from '@zkl/client-sdk/internal/facts';
 import { PROBLEMS, type ProblemName } from './catalog.js';
-import type { ClusterFacts } from './facts.js';
+import type { ClusterFacts } from './cluster-facts.js';
 import { isLeaderUnknown } from './quorum.js';
 
 /** Problems that the facts could not show, wholly or on some servers. */
@@ -9,9 +10,6 @@ export interface NotChecked {
   /** True if a request has failed or timed out, so that the check is incomplete. */
   readonly failed?: boolean;
 }
-
-/** The start of `ClusterFacts.data` if the request for it has failed. */
-export const REQUEST_FAILED = 'the request failed with';
 
 const OF_STATUS: readonly ProblemName[] = [
   'ZklStateDiverged',

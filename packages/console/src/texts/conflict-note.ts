@@ -1,4 +1,4 @@
-import type { LockInfo } from './session-types.js';
+import type { LockInfo } from '@zkl/client-sdk/inspect';
 
 /** The warning for a path that is used by kinds of lock that do not all wait for each other. */
 export function conflictNote({ conflictingKinds }: LockInfo): string | undefined {

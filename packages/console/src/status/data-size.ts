@@ -1,4 +1,4 @@
-import type { ServerReport } from './facts.js';
+import type { ServerReport } from '@zkl/client-sdk/internal/facts';
 
 /** The size of the data, and its limit: the leader enforces the lowest limit of all servers. */
 export function dataSizeOf(reports: readonly Pick<ServerReport, 'dataBytes' | 'dataBytesMax'>[]): {

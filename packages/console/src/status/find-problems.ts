@@ -1,16 +1,22 @@
-import type { Diagnostics, FullQuota } from '@zkl/protocol/lean-inspect';
-import type { ServerStatus } from '../../base/api/cluster-results.js';
-import { clockFindings } from '../clock-notes.js';
-import { escapeControls } from '../escape-controls.js';
-import { compareDigests, servingFindings } from '../overview.js';
-import { securityFindings } from '../security-notes.js';
-import { shellQuote } from '../shell-quote.js';
+import type { ServerStatus } from '@zkl/client-sdk';
+import { compareDigests, escapeControls } from '@zkl/client-sdk/inspect';
+import {
+  clockFindings,
+  securityFindings,
+  servingFindings,
+  THRESHOLDS,
+  type DataFacts,
+  type ServerReport,
+} from '@zkl/client-sdk/internal/facts';
+import { shellQuote } from '../texts/shell-quote.js';
 import { pageOf, PROBLEMS, type ProblemName, type Severity } from './catalog.js';
 import { dataSizeOf } from './data-size.js';
-import type { ClusterFacts, DataFacts, MemberFacts, ServerReport } from './facts.js';
+import type { ClusterFacts, MemberFacts } from './cluster-facts.js';
 import { disconnectedVotersOf, indispensableVotersOf } from './peer-links.js';
 import { isLeaderUnknown, isServing, majorityOf, memberStateOf, spareVotersOf } from './quorum.js';
-import { THRESHOLDS } from './thresholds.js';
+
+type Diagnostics = NonNullable<ServerReport['diagnostics']>;
+type FullQuota = DataFacts['fullQuotas'][number];
 
 /** Something that needs an operator. Its texts have no control characters. */
 export interface Problem {

@@ -7,9 +7,11 @@ import type { Overview } from '../overview-types.js';
 import { toOverview } from '../overview.js';
 import type { DataFacts, ServerReport } from './facts.js';
 import { lostLeadershipsOf } from './lost-leaderships.js';
-import { REQUEST_FAILED } from './not-checked.js';
 
 const { overview, checkData } = InspectService.method;
+
+/** How the reason begins if the request for the problems in the data has failed. */
+export const REQUEST_FAILED = 'the request failed with';
 
 interface ReadFactsOptions extends CallOptions {
   /** The server to ask, once. Default: any, with retries. */

@@ -1,5 +1,5 @@
 /** The words in which the command line and the console describe a scheduled job. */
-import type { JobRun, JobStatus } from '../recipes/schedule/admin/job-status.js';
+import type { JobRun, JobStatus } from '@zkl/client-sdk/recipes/schedule';
 
 const SKIP_REASONS: ReadonlyMap<string, string> = new Map([
   ['missed', 'a later time was due'],

@@ -1,0 +1,14 @@
+/**
+ * The facts about a cluster in which `zkl status` and the console look for problems. It is separate
+ * from `internal-tools.ts`, because the console's first script must not contain the recipes.
+ *
+ * Only `@zkl/cli` and `@zkl/console` may import it. They require the exact version of the client,
+ * so even a patch release may change it.
+ */
+export { clockFindings } from './inspect/clock-notes.js';
+export type { DataFacts, ServerReport } from './inspect/facts/facts.js';
+export { readDataFacts, readOverview, REQUEST_FAILED, type FullOverview } from './inspect/facts/read-facts.js';
+export { THRESHOLDS } from './inspect/facts/thresholds.js';
+export { servingFindings } from './inspect/overview.js';
+export { securityFindings } from './inspect/security-notes.js';
+export { errorPartsOf } from './transport/errors/error-parts.js';

@@ -1,0 +1,12 @@
+/**
+ * How `zkl status` and the console decide what is wrong with a cluster, and what they say about it.
+ *
+ * Only `@zkl/cli` may import it, and only on demand, because of its texts. The command line
+ * requires the exact version of this package, so even a patch release may change it.
+ */
+export { pageOf, PROBLEMS, type ProblemName } from './status/catalog.js';
+export type { ClusterFacts, MemberFacts } from './status/cluster-facts.js';
+export { findProblems, type Problem } from './status/find-problems.js';
+export { notCheckedOf, type NotChecked } from './status/not-checked.js';
+export { observationsOf, serverNotesOf } from './status/observations.js';
+export { indispensableVotersOf, toleratedFailuresOf } from './status/peer-links.js';
