@@ -3,7 +3,7 @@ import { createClient } from '@connectrpc/connect';
 import { createConnectTransport, createGrpcTransport, Http2SessionManager } from '@connectrpc/connect-node';
 import { createClient as createSdk } from '@zkl/client-sdk';
 import { AuthService, ZnodeService } from '@zkl/protocol';
-import { writeAuthority, writeCertificate } from '@zkl/server/certificates';
+import { writeAuthority, writeCertificate } from '@zkl/server/internal/certificates';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import { codeOf, POLICY, startGuarded, tokenOf, watchOf, type Guarded } from './support.js';

@@ -6,7 +6,7 @@ import { createServer } from 'node:https';
 import type { ListenOptions } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { authorityFilesIn, writeAuthority, writeCertificate } from '@zkl/server/certificates';
+import { authorityFilesIn, writeAuthority, writeCertificate } from '@zkl/server/internal/certificates';
 import { temporaryDirectory, type Cleanup } from '../support/cleanup.js';
 import { find, type Manifest } from './manifests.js';
 

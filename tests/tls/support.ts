@@ -4,7 +4,7 @@ import { copyFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { connect, type ConnectionOptions, type TLSSocket } from 'node:tls';
 import { isZklError } from '@zkl/client-sdk';
-import { writeAuthority, writeCertificate } from '@zkl/server/certificates';
+import { writeAuthority, writeCertificate } from '@zkl/server/internal/certificates';
 import { type Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import { until } from '../support/until.js';
 

@@ -16,6 +16,7 @@ const INNER = ['cli', 'console', 'state-machine', 'wire', 'zookeeper'];
 /** Entry points that only zkl's own packages need, or that import Vitest. */
 const OMITTED = [
   'server/testing',
+  'server/internal/certificates',
   'server/internal/command-line',
   'server/internal/files',
   'testing/virtual-time',

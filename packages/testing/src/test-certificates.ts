@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { writeAuthority, writeCertificate } from '@zkl/server/certificates';
+import { writeAuthority, writeCertificate } from '@zkl/server/internal/certificates';
 
 interface TlsFiles {
   readonly caFile: string;

@@ -14,7 +14,7 @@ import * as redlock from '@zkl/redlock';
 import * as redlock4 from '@zkl/redlock/v4';
 import * as server from '@zkl/server';
 import * as serverBackup from '@zkl/server/backup';
-import * as certificates from '@zkl/server/certificates';
+import * as certificates from '@zkl/server/internal/certificates';
 import * as testing from '@zkl/testing';
 import * as simulation from '@zkl/testing/simulation';
 import { afterAll, describe, expect, it } from 'vitest';

@@ -8,7 +8,7 @@ import { publicPackages } from '../../packages.js';
 
 const WORK = 'tools/site/vitepress/dist';
 /** Entry points for zkl's own packages, and those that READMEs or `.proto` files describe. */
-const INTERNAL = /\/(?:internal|certificates|consensus|log-store|protocol)(?:\/|$)/;
+const INTERNAL = /\/(?:internal|consensus|log-store|protocol)(?:\/|$)/;
 /** Released exports of the other entry points that applications do not need. */
 const OMITTED = new Set([
   ...['createProcessLogger', 'formatAddress', 'parseAddress', 'parseMembers'],

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { ensureAuthority, ensureCertificate } from '@zkl/server/certificates';
+import { ensureAuthority, ensureCertificate } from '@zkl/server/internal/certificates';
 import { SERVER_NODE_FLAGS } from '@zkl/server/internal/command-line';
 import { policyWith } from '../../benchmark-policy.js';
 import { keyOf } from '../../sdk-load/protocol.js';

@@ -1,7 +1,7 @@
 import { isZklError, ZklError } from '@zkl/client-sdk';
 import { errorPartsOf } from '@zkl/client-sdk/internal/tools';
 import { rewriteCommandHint } from '@zkl/server/internal/command-line';
-import { CertificateError } from '@zkl/server/certificates';
+import { CertificateError } from '@zkl/server/internal/certificates';
 import { ClusterError } from '../local-cluster/errors.js';
 import { showLines } from './format-value.js';
 import type { JsonObject } from './output.js';

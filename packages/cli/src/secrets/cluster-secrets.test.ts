@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { describeCertificates, writeAuthority } from '@zkl/server/certificates';
+import { describeCertificates, writeAuthority } from '@zkl/server/internal/certificates';
 import { beforeEach, expect, it } from 'vitest';
 import { renewClusterCertificate, writeClusterSecrets, type ClusterSecretsOptions } from './cluster-secrets.js';
 

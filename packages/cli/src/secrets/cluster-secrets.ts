@@ -9,7 +9,7 @@ import {
   describeCertificates,
   writeAuthority,
   writeCertificate,
-} from '@zkl/server/certificates';
+} from '@zkl/server/internal/certificates';
 import { UsageError } from '../output/explain-error.js';
 import { newToken } from './new-token.js';
 

@@ -7,7 +7,7 @@ import {
   writeCertificate,
   type CertificateFiles,
   type WriteOptions,
-} from '@zkl/server/certificates';
+} from '@zkl/server/internal/certificates';
 import { TLS_DIRECTORY } from '../../local-cluster/config/cluster-tls.js';
 import { escapeName } from '../../output/format-value.js';
 import { UsageError } from '../../output/explain-error.js';

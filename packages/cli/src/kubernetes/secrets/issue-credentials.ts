@@ -2,7 +2,7 @@
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, sep } from 'node:path';
-import { describeCertificates } from '@zkl/server/certificates';
+import { describeCertificates } from '@zkl/server/internal/certificates';
 import { CommandError } from '../../output/explain-error.js';
 import { renewClusterCertificate, writeClusterSecrets } from '../../secrets/cluster-secrets.js';
 import type { SecretData } from './secrets-api.js';

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { CertificateError, ensureAuthority, ensureCertificate } from '@zkl/server/certificates';
+import { CertificateError, ensureAuthority, ensureCertificate } from '@zkl/server/internal/certificates';
 import type { ClusterFile } from '../state/cluster-file.js';
 import { ClusterError } from '../errors.js';
 

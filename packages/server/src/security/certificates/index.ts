@@ -1,6 +1,9 @@
 /**
  * Creates and inspects X.509 certificates, so that setting up TLS needs neither `openssl` nor an
- * existing PKI. Used by `zkl cert` and by `tls.mode: auto`.
+ * existing PKI.
+ *
+ * Only `@zkl/cli`, `@zkl/testing` and tests may import it. They require the exact version of the
+ * server, so even a patch release may change it.
  */
 export { altNameOf } from './alt-names.js';
 export { CertificateError } from './certificate-error.js';
