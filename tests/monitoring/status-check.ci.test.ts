@@ -1,7 +1,7 @@
 import fs from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { setTimeout as delay } from 'node:timers/promises';
-import { createClient, isZklError, Lock, Queue } from '@zkl/client-sdk';
+import { createClient, isZklError } from '@zkl/client-sdk';
 import { readDataFacts } from '@zkl/client-sdk/internal/facts';
 import { PROBLEMS } from '@zkl/console/internal/problems';
 import { expect, it, vi } from 'vitest';
@@ -12,8 +12,6 @@ import { zkl } from '../cli/run-zkl.js';
 import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import { planCluster, startCluster, startServer } from '../support/cluster.js';
 import { freePort } from '../support/ports.js';
-import { ProcessCluster } from '../support/process-cluster.js';
-import { zklServer } from '../support/server-process.js';
 import { storeJob } from '../support/stored-job.js';
 import { until } from '../support/until.js';
 import { scrape } from './support.js';
@@ -109,44 +107,6 @@ it('a server at its limit on connections is not taken for a cluster without a le
   expect(text.stdout).not.toMatch(/no leader|restore/);
   expect(json.json().slice(0, 2)).toMatchObject([{ serving: false }, { problems: [{ name: 'ZklClientLimited' }] }]);
 });
-
-it(
-  '`--check` notes refused credentials, and the longest wait for a lock that the caller may read',
-  { tags: 'slow' },
-  async () => {
-    await using cleanup = new Cleanup();
-    const { baseUrl } = await startGuarded(cleanup);
-    const withToken = (token: string) => cleanup.use(createClient({ endpoints: [baseUrl], credentials: { token } }));
-    const sessions = [await withToken(tokenOf('ops')).session(), await withToken(tokenOf('ops')).session()];
-    // The consumers of two queues wait first, and in opposite orders.
-    for (const [at, path] of ['/mails', '/sms'].entries()) {
-      for (const [count, session] of [sessions[at]!, sessions[1 - at]!].entries()) {
-        new Queue(session, path).take().catch(() => undefined);
-        await until(async () => (await session.exists(`${path}/takers`))?.numChildren === count + 1);
-      }
-    }
-    await new Lock(sessions[0]!, '/top/report').acquire();
-    new Lock(sessions[1]!, '/top/report').acquire().catch(() => undefined);
-    await expect(withToken('x'.repeat(43)).get('/')).rejects.toMatchObject({ code: 'CREDENTIALS_REFUSED' });
-
-    const client = withToken(tokenOf('ops'));
-    // A check that passes prints no notes.
-    await client.setQuota('/top/apple', { countHard: 1 });
-    await expect
-      .poll(() => readDataFacts(client, 10_000, {}))
-      .toMatchObject({ longestWait: { path: '/top/report' }, deadlocks: [] });
-    const check = ['status', '--check', '--endpoints', baseUrl];
-    const checkAs = async (name: string, ...more: string[]) =>
-      zkl([...check, '--token-file', await fileWith(cleanup, tokenOf(name)), ...more]);
-    const [ops, monitor] = await Promise.all([checkAs('ops'), checkAs('monitor')]);
-    expect(ops.stderr).toMatch(/longest wait for a lock is [\d.]+ s, at \/top\/report, which has 1 waiter\n/);
-    expect(ops.stderr).toMatch(/server 1 has refused credentials .* ago from 127\.0\.0\.1\n/);
-    expect(ops.stdout).not.toMatch(/longest wait|refused credentials|ZklDeadlock/);
-    expect(monitor.stdout + monitor.stderr).not.toContain('/top');
-    const passing = await checkAs('ops', '--ignore', Object.keys(PROBLEMS).join());
-    expect(passing).toMatchObject({ code: 0, stderr: '' });
-  },
-);
 
 it('a remedy names the cluster of a variable, except in the lines that scripts read', async () => {
   await using cleanup = new Cleanup();
@@ -244,26 +204,6 @@ it('notes the late events of a server that is too busy to report to the overview
   const { stderr } = await zkl(['status', '--endpoints', cluster.endpoints.join()]);
   expect(stderr.match(/\d(?= has sent watch events late)/g)).toEqual(['1', '2', '3']);
 });
-
-it.each([false, true])(
-  'names two servers with one id (with a copy of the data: %s)',
-  { tags: 'slow' },
-  async (isCopy) => {
-    await using cleanup = new Cleanup();
-    const cluster = await ProcessCluster.of(cleanup, 3);
-    await cluster.serve([1, 2, 3]);
-    await cluster.client(1).put('/a', '1');
-    await cluster.wipe([3]);
-    const filter = (path: string): boolean => !/lock[^/]*$|\.tmp$/.test(path);
-    if (isCopy) await fs.cp(cluster.path(2), cluster.path(3), { recursive: true, filter });
-    const { 1: first, 2: second, 3: third } = cluster.members;
-    const copy = ['--server-id', '2', '--data-dir', cluster.path(3), '--members', `1=${first},2=${third},3=${second}`];
-    await zklServer(cleanup, ...copy).event('listening');
-    const { stdout } = await zkl(['status', '--check', '--endpoints', cluster.endpoints.join()]);
-    expect(stdout).toMatch(new RegExp(`2 servers have the id 2, .*server 3 at ${third}`));
-    expect(stdout).not.toContain('does not respond');
-  },
-);
 
 it('notes a restart, and passes the check', async () => {
   await using cleanup = new Cleanup();

@@ -25,12 +25,6 @@ it('a crashing server with the longest log does not keep deposing leaders that h
   expect((await runSeed(CORE_LEVEL, 13_276, MODE)).failure).toBeUndefined();
 });
 
-it('a healthy majority of servers keeps writes, watches, locks and sessions working', { tags: 'slow' }, async () => {
-  const totals = await runMany(WORLD_LEVEL, { ...MODE, from: 1, seeds: 6, servers: 3 });
-  expect(failuresOf('world', totals)).toEqual([]);
-  expect(totals.counts.get('permanent fullDisk')).toBeGreaterThan(0);
-});
-
 it('the liveness mode gives the same trace for the same seed', async () => {
   const hashes = async (): Promise<string[]> => [
     (await runSeed(CORE_LEVEL, 1, MODE)).traceHash,

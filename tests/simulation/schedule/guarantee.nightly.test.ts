@@ -1,10 +1,14 @@
 import { simulate } from '@zkl/testing/simulation';
 import { expect, test } from 'vitest';
 import { keepsGuarantee } from './guarantee.js';
-import { simulateFor } from '../new-seeds.js';
+import { simulateFor, simulateNewSeeds } from '../new-seeds.js';
 
 test('a schedule keeps its guarantee under faults', async () => {
   await simulateFor(1, keepsGuarantee(), { seeds: 10, ioTimeoutMs: 240_000 });
+});
+
+test('a schedule keeps its guarantee under faults, on the first seeds', async () => {
+  await simulateNewSeeds(keepsGuarantee(), { seeds: 2, ioTimeoutMs: 240_000 });
 });
 
 test('the simulation notices writes without a fence', async () => {

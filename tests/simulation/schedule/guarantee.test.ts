@@ -1,17 +1,6 @@
 import { schedule, scheduleEach, Schedules } from '@zkl/client-sdk';
 import { simulate } from '@zkl/testing/simulation';
 import { expect, test } from 'vitest';
-import { keepsGuarantee } from './guarantee.js';
-import { EPISODES, keepsTenantsJobs } from './tenants.js';
-import { simulateNewSeeds } from '../new-seeds.js';
-
-test('a schedule keeps its guarantee under faults', { tags: 'slow' }, async () => {
-  await simulateNewSeeds(keepsGuarantee(), { seeds: 2, ioTimeoutMs: 240_000 });
-});
-
-test("tenants' jobs survive every kind of episode", { tags: 'slow' }, async () => {
-  await simulateNewSeeds(keepsTenantsJobs(EPISODES), { seeds: 1, ioTimeoutMs: 240_000 });
-});
 
 test('a list removes a job that it never had only after a delay, and no job of schedule', async () => {
   await simulate(

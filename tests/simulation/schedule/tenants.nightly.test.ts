@@ -1,10 +1,14 @@
 import { simulate } from '@zkl/testing/simulation';
 import { test } from 'vitest';
-import { simulateFor } from '../new-seeds.js';
-import { keepsTenantsJobs } from './tenants.js';
+import { simulateFor, simulateNewSeeds } from '../new-seeds.js';
+import { EPISODES, keepsTenantsJobs } from './tenants.js';
 
 test("tenants' jobs survive edits, deploys, outages and a wrong clock", async () => {
   await simulateFor(2, keepsTenantsJobs(), { seeds: 10, ioTimeoutMs: 240_000 });
+});
+
+test("tenants' jobs survive every kind of episode", async () => {
+  await simulateNewSeeds(keepsTenantsJobs(EPISODES), { seeds: 1, ioTimeoutMs: 240_000 });
 });
 
 test('a short list cancels no run if its instance is the first to return from an outage', async () => {

@@ -7,8 +7,7 @@ import { Cleanup } from '../../support/cleanup.js';
 import type { Cluster } from '../../support/cluster.js';
 import { eventually, until } from '../../support/until.js';
 import { startZklCluster } from '../harness.js';
-import { CURATOR_CLASS_PATH, hasCurator, hasZooKeeper, JAVA_FLAGS } from '../real-zookeeper.js';
-import { hasKazoo, killEachServer, PYTHON, sourceOf, startProgram, zkCli, type Program } from './programs.js';
+import { converse, hasKazoo, killEachServer, PYTHON, runAcrossKills, sourceOf, startProgram } from './programs.js';
 
 const C_CLIENT = '/usr/lib/zookeeper/bin/cli_mt';
 
@@ -21,65 +20,11 @@ beforeAll(async () => {
 });
 afterAll(() => cleanup[Symbol.asyncDispose]());
 
-async function runAcrossKills(command: readonly string[]): Promise<string> {
-  await using processes = new Cleanup();
-  const program = startProgram(processes, command);
-  await program.printed('ready\n');
-  await killEachServer(cluster);
-  return (await program.finish()).lines.join(', ');
-}
-
-test.skipIf(!hasCurator)("Curator's recipes work while each server is killed in turn", { tags: 'slow' }, async () => {
-  const java = ['java', ...JAVA_FLAGS, '-cp', CURATOR_CLASS_PATH];
-  expect(await runAcrossKills([...java, sourceOf('CuratorRecipes.java'), servers])).toBe(
-    'ready, contended mutex, held mutex, read-write lock, leader latch, leader selector, cache, shared count, ' +
-      'atomic long, barrier, double barrier, persistent node, transactions',
-  );
-});
-
 test.skipIf(!hasKazoo)("kazoo's recipes work while each server is killed in turn", async () => {
-  expect(await runAcrossKills([PYTHON, sourceOf('kazoo_recipes.py'), servers])).toBe(
+  expect(await runAcrossKills(cluster, [PYTHON, sourceOf('kazoo_recipes.py'), servers])).toBe(
     'ready, lock, read_write_lock, semaphore, election, party, locking_queue, counter, watchers, transaction, ' +
       'digest_acl',
   );
-});
-
-/** Types each line into an interactive program and waits for the expected output. */
-async function converse(program: Program, dialogue: Record<string, string>): Promise<void> {
-  for (const [line, output] of Object.entries(dialogue)) {
-    program.type(line);
-    await program.printed(output);
-  }
-}
-
-test.skipIf(!hasZooKeeper)("ZooKeeper's zkCli shell works against zkl", { tags: 'slow' }, async () => {
-  await using processes = new Cleanup();
-  const program = startProgram(processes, [...zkCli(), '-server', servers]);
-  await program.printed('state:SyncConnected');
-  await converse(program, {
-    'create /cli one': 'Created /cli',
-    'create /cli two': 'Node already exists: /cli',
-    'create -e -s /cli/member-': 'Created /cli/member-0000000000',
-    'create -c /cli/container': 'Created /cli/container',
-    'create -t 600000 /cli/ttl': 'Created /cli/ttl',
-    'get -w /cli': 'one',
-    'set /cli two': 'type:NodeDataChanged path:/cli',
-    'set -v 0 /cli three': 'version No is not valid : /cli',
-    'ls /cli': '[container, member-0000000000, ttl]',
-    'stat /cli': 'numChildren = 3',
-    'getAllChildrenNumber /cli': '3\n',
-    'getEphemerals /cli': '[/cli/member-0000000000]',
-    'addWatch -m PERSISTENT_RECURSIVE /cli\ndelete /cli/ttl': 'type:NodeDeleted path:/cli/ttl',
-    'removewatches /cli -a\nsync /cli': 'Sync is OK',
-    'create /cli/private x digest:bob:hash=:r\nget /cli/private': 'Insufficient permission : /cli/private',
-    'addauth digest ann:secret\nwhoami': 'digest: ann',
-    'setAcl /cli auth::cdrwa\ngetAcl /cli': "'digest,'ann:",
-    'config -s': 'dataLength = 0',
-    'deleteall /cli/container\nls /cli': '[member-0000000000, private]',
-  });
-  program.type('quit');
-  await program.finish();
-  expect((await cluster.client().get('/cli')).text()).toBe('two');
 });
 
 test.skipIf(!existsSync(C_CLIENT))("ZooKeeper's C client works against zkl", async () => {

@@ -2,7 +2,7 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { LEVEL_OF_ZOOKEEPER } from '@zkl/wire';
-import type { Cleanup } from '../../support/cleanup.js';
+import { Cleanup } from '../../support/cleanup.js';
 import type { Cluster } from '../../support/cluster.js';
 import { PATIENCE_MS, until } from '../../support/until.js';
 import { JAVA_FLAGS, ZOOKEEPER_JAR } from '../real-zookeeper.js';
@@ -87,5 +87,22 @@ export async function killEachServer(cluster: Cluster): Promise<void> {
     await cluster.untilLeader();
     await cluster.start(id);
     await cluster.untilUp(cluster.ids, LEVEL_OF_ZOOKEEPER);
+  }
+}
+
+/** Runs a program while each server is killed once, and returns its lines. */
+export async function runAcrossKills(cluster: Cluster, command: readonly string[]): Promise<string> {
+  await using processes = new Cleanup();
+  const program = startProgram(processes, command);
+  await program.printed('ready\n');
+  await killEachServer(cluster);
+  return (await program.finish()).lines.join(', ');
+}
+
+/** Types each line into an interactive program and waits for the expected output. */
+export async function converse(program: Program, dialogue: Record<string, string>): Promise<void> {
+  for (const [line, output] of Object.entries(dialogue)) {
+    program.type(line);
+    await program.printed(output);
   }
 }
