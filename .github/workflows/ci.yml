@@ -75,6 +75,9 @@ jobs:
           cache: npm
       - run: npm ci
       - run: npx vitest run --mode quick+slow
+      - run: xargs npx vitest run <tools/testing/portable-tests.txt
+        if: ${{ !cancelled() }}
+        shell: bash
 
   action:
     runs-on: ubuntu-latest

@@ -54,6 +54,8 @@ jobs:
           cache: npm
       - run: npm ci
       - run: npx vitest run --mode quick+slow
+      - run: xargs npx vitest run <tools/testing/portable-tests.txt
+        if: ${{ !cancelled() }}
       - run: npm run check:app -- --git npm
         if: ${{ !cancelled() }}
 

@@ -1,30 +1,26 @@
+import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { projectOf, runsIn, tierOf } from './tiers.js';
+import { findTestFiles, projectOf, runsIn, tierOf } from './tiers.js';
 
 it.each([
-  ['packages/new/src/new.test.ts', 'quick'],
-  ['packages/simulator/src/core/simulation.test.ts', 'quick'],
-  ['tests/server/new.test.ts', 'quick'],
-  ['packages/simulator/src/node/simulation.ci.test.ts', 'ci'],
-  ['tests/new/new.test.ts', 'ci'],
-  ['tests/server-cases/new.test.ts', 'ci'],
-  ['tests/upgrade/upgrade.test.ts', 'ci'],
-  ['tests/cli/undo/undo.nightly.test.ts', 'nightly'],
-  ['tests/cli/manual/examples.release.test.ts', 'release'],
-])('%s runs in the tier %s', (path, tier) => {
+  ['packages/new/src/new.test.ts', 'quick', ['quick', 'quick+slow', 'quick+ci', 'nightly']],
+  ['tests/new/new.test.ts', 'quick', ['quick', 'quick+slow', 'quick+ci', 'nightly']],
+  ['tests/new/new.ci.test.ts', 'ci', ['quick+ci', 'ci', 'nightly']],
+  ['tests/new/new.nightly.test.ts', 'nightly', ['nightly']],
+  ['tests/new/new.release.test.ts', 'release', ['release']],
+])('%s is in the tier %s, and is loaded in the modes %j', (path, tier, modes) => {
   expect(tierOf(path)).toBe(tier);
+  const all = ['quick', 'quick+slow', 'quick+ci', 'ci', 'nightly', 'release'];
+  expect(all.filter((mode) => runsIn(mode, path))).toEqual(modes);
 });
 
-it.each([
-  ['tests/sdk/contract/busy-client.test.ts', ['quick+slow']],
-  ['tests/sdk/contract/contract.test.ts', ['quick', 'quick+slow', 'nightly']],
-  ['packages/wire/src/encoding/utf8.test.ts', ['quick', 'quick+slow', 'nightly']],
-  ['packages/consensus/src/memory/memory-log-store.test.ts', ['quick+slow', 'nightly']],
-  ['tests/upgrade/upgrade.test.ts', ['ci']],
-  ['tests/cli/undo/undo.nightly.test.ts', ['nightly']],
-  ['tests/cli/manual/examples.release.test.ts', ['release']],
-])('%s is loaded in the modes %j', (path, modes) => {
-  expect(['quick', 'quick+slow', 'ci', 'nightly', 'release'].filter((mode) => runsIn(mode, path))).toEqual(modes);
+// Vitest ignores a name that matches no file.
+it('portable-tests.txt lists only files of the ci tier', () => {
+  const listed = readFileSync(new URL('portable-tests.txt', import.meta.url), 'utf8')
+    .trim()
+    .split('\n');
+  const ciFiles = findTestFiles().filter((path) => tierOf(path) === 'ci');
+  expect(listed.filter((path) => !ciFiles.includes(path))).toEqual([]);
 });
 
 it.each([

@@ -23,13 +23,8 @@ export const PROJECTS = [
 ] as const;
 export type Project = (typeof PROJECTS)[number];
 
-/** The tag that moves a test to the next tier: from quick to ci, or from ci to nightly. */
+/** The tag of a test in a quick file that `npm test` skips, and `.ci/run` runs. */
 export const SLOW_TAG = 'slow';
-
-/** @param mode - Vitest's `--mode`: tiers, joined by `+`. */
-export function leavesOutSlowTests(mode: string): boolean {
-  return mode === 'quick' || mode === 'ci';
-}
 
 const isWindows = process.platform === 'win32';
 
@@ -42,29 +37,19 @@ export const PLATFORM_TAGS = [
   { name: 'linux', description: 'only Linux has /proc and all of 127.0.0.0/8', skip: process.platform !== 'linux' },
 ];
 
-/**
- * A name such as `x.ci.test.ts` or `x.nightly.test.ts` gives the tier. Otherwise the directory
- * does.
- *
- * @param path - Relative to the repository's root, with forward slashes.
- */
+/** `x.ci.test.ts`, `x.nightly.test.ts` and `x.release.test.ts` name a tier. Any other is quick. */
 export function tierOf(path: string): Tier {
-  const named = TIERS.find((tier) => path.endsWith(`.${tier}.test.ts`));
-  return named ?? (/^tests\/(?!(?:auth|sdk|server)\/)/.test(path) ? 'ci' : 'quick');
+  return TIERS.find((tier) => path.endsWith(`.${tier}.test.ts`)) ?? 'quick';
 }
 
-const ALL_SLOW_CODE = /^\/\/ @module-tag slow$/m;
-const SLOW_CODE = /'slow'|@module-tag slow/;
-const SEEDED_CODE = /^import .*(?:'fast-check'|\/seeds'|\/new-seeds\.js')|\bsample\(\w+, \w+, \w+\)/m;
-
-/** Whether a run in this mode loads a file. */
+/**
+ * Whether a run loads a file. Only the nightly tier has new seeds, so it repeats those before it.
+ *
+ * @param mode - Vitest's `--mode`: tiers, joined by `+`.
+ */
 export function runsIn(mode: string, path: string): boolean {
   const tier = tierOf(path);
-  const has = (code: RegExp): boolean => code.test(readFileSync(join(ROOT, path), 'utf8'));
-  if (mode.split('+').includes(tier)) return !leavesOutSlowTests(mode) || !has(ALL_SLOW_CODE);
-  if (mode !== 'nightly' || tier === 'release') return false;
-  // Only the nightly tier has new seeds, so it repeats the random tests of the tiers before it.
-  return has(SEEDED_CODE) || (tier === 'ci' && has(SLOW_CODE));
+  return mode === 'nightly' ? tier !== 'release' : mode.split('+').includes(tier);
 }
 
 /** These replace the global timers or measure the heap, so other files' leftovers disturb them. */

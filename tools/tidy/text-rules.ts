@@ -1,5 +1,6 @@
 /** Rules on the text of single files. */
 import { pureFolders } from '../layers.mjs';
+import { tierOf } from '../testing/tiers.js';
 import { findLines, isGenerated, isTest, isTestHelper, type Finding, type SourceFile } from './repository.js';
 
 const readmeLinesMax = 150;
@@ -49,4 +50,18 @@ function noConstantSeeds(file: SourceFile): Finding[] {
   );
 }
 
-export const textRules = [shortReadme, noMachinePaths, noImpureCalls, noConstantSeeds];
+/** A file's name says when it runs. The tag `slow` only takes single tests out of `npm test`. */
+function tierByNameOnly(file: SourceFile): Finding[] {
+  if (!file.path.endsWith('.test.ts')) return [];
+  if (file.path.endsWith('.quick.test.ts')) return [{ path: file.path, message: 'name a quick file x.test.ts' }];
+  const ofFile = findLines(
+    file,
+    /^\W*@module-tag slow\b/,
+    'name a file of slow tests x.ci.test.ts or x.nightly.test.ts',
+  );
+  if (tierOf(file.path) === 'quick') return ofFile;
+  const advice = 'only `npm test` skips slow tests: remove the tag, or move the test to a file x.nightly.test.ts';
+  return [...ofFile, ...findLines(file, /\btags: (?:\[[^\]]*)?'slow'/, advice)];
+}
+
+export const textRules = [shortReadme, noMachinePaths, noImpureCalls, noConstantSeeds, tierByNameOnly];

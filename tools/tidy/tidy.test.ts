@@ -19,6 +19,10 @@ describe('text rules', () => {
     ['README.md', 'x\n'.repeat(151)],
     ['tests/sdk/a.test.ts', 'for (let se' + 'ed = 1; ; ) {}'],
     ['tests/sdk/b.test.ts', `import fc from '${'fast-check'}';\nfc.assert(property, { seed: 1 });`],
+    ['tests/sdk/a.quick.test.ts', ''],
+    ['tests/sdk/a.test.ts', '// @module-tag slow'],
+    ['tests/sdk/a.ci.test.ts', "it('a', { tags: 'slow' }, run);"],
+    ['tests/sdk/a.nightly.test.ts', "it('a', { tags: ['signals', 'slow'] }, run);"],
   ])('reports one finding in %s', (path, text) => {
     expect(messages({ path, text })).toHaveLength(1);
   });
@@ -29,6 +33,7 @@ describe('text rules', () => {
     ['docs/tour.md', 'see https://example.org/wo' + 'rk/main'],
     ['README.md', 'x\n'.repeat(150)],
     ['tests/sdk/a.test.ts', '// Fixed seeds, because of a bug.\nfor (let se' + 'ed = 1; ; ) {}'],
+    ['tests/cli/a.test.ts', "it('a', { tags: 'slow' }, run);"],
   ])('reports nothing in %s', (path, text) => {
     expect(messages({ path, text })).toEqual([]);
   });
