@@ -88,7 +88,7 @@ it("an attached session's next ping is refused once its caller has lost its gran
   expect([stream.goodbye?.code, stream.pong]).toEqual(['NO_AUTH', 0n]);
 });
 
-it('every server knows who opened a session, even after a restart and a leader change', { tags: 'slow' }, async () => {
+it('every server knows who opened a session, even after a restart and a leader change', async () => {
   await using own = new Cleanup();
   const cluster = await startCluster(own, 3, { auth: { policyFile: await fileWith(own, ANYONE_MAY_WRITE) } });
   const at = (id: number, token?: string) =>

@@ -65,7 +65,7 @@ it('`members` keeps problems off its standard output, and asks for them only wit
   });
 });
 
-it('`status` keeps problems out of a pipe, unless it has --check', { tags: 'slow' }, async () => {
+it('`status` keeps problems out of a pipe, unless it has --check', async () => {
   await using cleanup = new Cleanup();
   const cluster = await planCluster(cleanup, 3);
   await cluster.serve([1, 2], { initialClusterState: 'always' });

@@ -1,4 +1,4 @@
-/** Every command of `zkl`. `settle.ci.test.ts` fails if one is missing. */
+/** Every command of `zkl`. `settle.nightly.test.ts` fails if one is missing. */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { schedule } from '@zkl/client-sdk';

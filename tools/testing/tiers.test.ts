@@ -27,7 +27,7 @@ it.each([
   ['tools/testing/tiers.test.ts', 'unit'],
   ['tests/cli/manual/examples.release.test.ts', 'integration'],
   ['packages/simulator/src/world/simulation.ci.test.ts', 'planted'],
-  ['packages/client-sdk/src/engine/stream/retry-pause.test.ts', 'sources'],
+  ['packages/client-sdk/src/engine/stream/retry-pause.ci.test.ts', 'sources'],
   ['packages/client-sdk/src/client/typed-znode/update-znode.test.ts', 'timers'],
 ])('%s belongs to the project %s', (path, project) => {
   expect(projectOf(path)).toBe(project);

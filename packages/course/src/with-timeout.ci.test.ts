@@ -14,7 +14,7 @@ it('repeats a trial that was suspended, and returns its own result', () => {
   expect(withTimeout(200)(() => ((attempts += 1) === 1 ? block() : { message: 'own' }))).toEqual({ message: 'own' });
 });
 
-it('waits for a trial that gets a twentieth of a core', { tags: 'slow' }, () => {
+it('waits for a trial that gets a twentieth of a core', () => {
   const starved = (): undefined => {
     for (let step = 0; step < 10; step++) {
       for (const endUs = cpuUs() + 5_000; cpuUs() < endUs;);

@@ -54,25 +54,21 @@ describe.concurrent.each([
   ['4.4.1', oldest as unknown as typeof newest],
   ['its newest release', newest],
 ])('with node-cron %s', (_, cron) => {
-  it(
-    'each firing runs on one of three machines, while the leader is killed twice',
-    { tags: 'slow' },
-    async ({ expect }) => {
-      await using cluster = await startTestCluster({ servers: 3 });
-      await using machines = startMachines(cron, cluster);
-      const { firings } = machines;
-      for (const decided of [1, 3]) {
-        await expect.poll(() => firings.decided, waiting).toBeGreaterThanOrEqual(decided);
-        const { id } = await cluster.killLeader();
-        await cluster.restart(id);
-        await cluster.whenServing();
-      }
-      await expect.poll(() => firings.decided, waiting).toBeGreaterThanOrEqual(5);
-      expect(new Set(firings.ran.values())).toEqual(new Set([1]));
-      expect(new Set([...firings.skipped.values()].flat())).toEqual(new Set(['not-elected']));
-      expect(firings.errors).toEqual([]);
-    },
-  );
+  it('each firing runs on one of three machines, while the leader is killed twice', async ({ expect }) => {
+    await using cluster = await startTestCluster({ servers: 3 });
+    await using machines = startMachines(cron, cluster);
+    const { firings } = machines;
+    for (const decided of [1, 3]) {
+      await expect.poll(() => firings.decided, waiting).toBeGreaterThanOrEqual(decided);
+      const { id } = await cluster.killLeader();
+      await cluster.restart(id);
+      await cluster.whenServing();
+    }
+    await expect.poll(() => firings.decided, waiting).toBeGreaterThanOrEqual(5);
+    expect(new Set(firings.ran.values())).toEqual(new Set([1]));
+    expect(new Set([...firings.skipped.values()].flat())).toEqual(new Set(['not-elected']));
+    expect(firings.errors).toEqual([]);
+  });
 });
 
 it('without a majority of the servers a job runs nowhere, and node-cron is told why', async () => {

@@ -197,7 +197,7 @@ describe.each([
       await all.release();
     });
 
-    it('keeps a lock while a function runs, and gives back what that returns', { tags: 'slow' }, async () => {
+    it('keeps a lock while a function runs, and gives back what that returns', async () => {
       const redlock = side.make({ ...once, automaticExtensionThreshold: 2_500 });
       const value = await redlock.using(['using'], 3_000, async (signal) => {
         await delay(3_100);

@@ -79,7 +79,7 @@ describe('a test cluster', () => {
     expect(text((await there.get('/a')).data)).toBe('y');
   });
 
-  it('acknowledges a write only when a majority of disks has it', { tags: 'slow' }, async () => {
+  it('acknowledges a write only when a majority of disks has it', async () => {
     await using cluster = await startTestCluster({ servers: 3 });
     const client = cluster.client();
     await client.create('/a');

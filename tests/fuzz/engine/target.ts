@@ -11,8 +11,8 @@ export interface FuzzTarget {
   /** The target's name in kebab-case, which also selects it on the command line. */
   readonly name: string;
   /**
-   * The decoders' source files, relative to the repository's root. `decoders.test.ts` checks that
-   * every decoder is covered.
+   * The decoders' source files, relative to the repository's root. `decoders.ci.test.ts` checks
+   * that every decoder is covered.
    */
   readonly covers: readonly string[];
   /** Generates valid inputs, which the fuzzer then mutates. */

@@ -100,17 +100,13 @@ async function holdThroughTokens(channel: ChannelName, path: string, expiresInMs
   return [...states];
 }
 
-it(
-  'a client holds a lock across tokens of 2 s on every channel, and no call fails',
-  { tags: 'slow', timeout: 120_000 },
-  async () => {
-    const onAll = (name: string, expiresInMs: number) =>
-      Promise.all(CHANNELS.map((channel, n) => holdThroughTokens(channel, `/team/app/${name}-${n}`, expiresInMs)));
-    // Strict tokens are refused after 2 s. A busy machine may renew too late, and then reconnects.
-    const [states] = await Promise.all([onAll('tolerated', 2000), onAll('strict', 2000 - TOLERANCE_MS)]);
-    expect(states.flat()).not.toContain('suspended');
-  },
-);
+it('a client holds a lock across tokens of 2 s on every channel, and no call fails', { timeout: 120_000 }, async () => {
+  const onAll = (name: string, expiresInMs: number) =>
+    Promise.all(CHANNELS.map((channel, n) => holdThroughTokens(channel, `/team/app/${name}-${n}`, expiresInMs)));
+  // Strict tokens are refused after 2 s. A busy machine may renew too late, and then reconnects.
+  const [states] = await Promise.all([onAll('tolerated', 2000), onAll('strict', 2000 - TOLERANCE_MS)]);
+  expect(states.flat()).not.toContain('suspended');
+});
 
 it('a client keeps using its old token while the servers refuse the new ones', { timeout: 120_000 }, async () => {
   const trials = CHANNELS.map(async (channel) => {
@@ -123,7 +119,7 @@ it('a client keeps using its old token while the servers refuse the new ones', {
   await Promise.all(trials);
 });
 
-it('watches and sessions that end after a revocation name the refusal as the reason', { tags: 'slow' }, async () => {
+it('watches and sessions that end after a revocation name the refusal as the reason', async () => {
   await using client = cluster.client('frames', { timeoutMs: 500 });
   await using other = cluster.client('frames');
   await using session = await other.session({ timeoutMs: 4000 });

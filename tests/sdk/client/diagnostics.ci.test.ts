@@ -149,7 +149,7 @@ it('an outage is logged with the session and the lock that it costs, and a mirro
   expect(mirror.isCurrent).toBe(false);
 });
 
-it('a lost quorum is reported once to a client that only watches', { tags: 'slow' }, async () => {
+it('a lost quorum is reported once to a client that only watches', async () => {
   await using two = await Cluster.start(2, { timing: { leaderGraceMs: 200 } });
   const { logger, find, events } = recorder();
   await using client = createClient({ endpoints: two.endpoints, timeoutMs: 2_000, logger });

@@ -237,25 +237,21 @@ describe.each([8, 2])('at feature level %i', (level) => {
   });
 });
 
-it(
-  'parents are created while a new cluster lacks a member, and a retry after it joins returns the same result',
-  { tags: 'slow' },
-  async () => {
-    await using cleanup = new Cleanup();
-    const cluster = await planCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
-    for (const id of [1, 2]) await cluster.start(id, { initialClusterState: 'always' });
-    const client = cluster.client({ timeoutMs: PATIENCE_MS });
-    expect(await client.put('/a/b', 'x')).toMatchObject({ created: true });
-    expect((await client.cluster.level()).level).toBeLessThan(3);
-    const request = { path: '/c/n-', sequential: true, parents: true, writeId: { clientId: 'c', requestId: 1n } };
-    const first = await createRpcClient(
-      ZnodeService,
-      connectTo(cleanup, cluster.url(await cluster.untilLeader())),
-    ).create(request);
-    await cluster.start(3);
-    await cluster.untilUp();
-    const retry = await createRpcClient(ZnodeService, connectTo(cleanup, cluster.url(3))).create(request);
-    expect(retry).toMatchObject({ path: first.path, stat: first.stat! });
-    expect((await client.count('/c')).count).toBe(1);
-  },
-);
+it('parents are created while a new cluster lacks a member, and a retry after it joins returns the same result', async () => {
+  await using cleanup = new Cleanup();
+  const cluster = await planCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
+  for (const id of [1, 2]) await cluster.start(id, { initialClusterState: 'always' });
+  const client = cluster.client({ timeoutMs: PATIENCE_MS });
+  expect(await client.put('/a/b', 'x')).toMatchObject({ created: true });
+  expect((await client.cluster.level()).level).toBeLessThan(3);
+  const request = { path: '/c/n-', sequential: true, parents: true, writeId: { clientId: 'c', requestId: 1n } };
+  const first = await createRpcClient(
+    ZnodeService,
+    connectTo(cleanup, cluster.url(await cluster.untilLeader())),
+  ).create(request);
+  await cluster.start(3);
+  await cluster.untilUp();
+  const retry = await createRpcClient(ZnodeService, connectTo(cleanup, cluster.url(3))).create(request);
+  expect(retry).toMatchObject({ path: first.path, stat: first.stat! });
+  expect((await client.count('/c')).count).toBe(1);
+});

@@ -193,28 +193,24 @@ it('without a quorum the inspector reports locks and the reason for the outage, 
   await failure(inspector.endSession(7n, { timeoutMs: 200 }));
 });
 
-it(
-  'endSessions repeats its requests to a new leader, and the overview lists a removed member',
-  { tags: 'slow' },
-  async () => {
-    await using cluster = await start();
-    const client = clientOf(cluster);
-    await until(async () => (await client.cluster.level()).level >= 3);
-    const victims = await Promise.all(['a', 'b'].map((name) => sessionOf(cluster, name, 3_000)));
-    const inspector = new Inspector(client);
-    let transfer: Promise<number> | undefined;
-    // Leadership moves before the session's next heartbeat, so the new leader would keep the
-    // session alive unless the request is repeated.
-    await inspector.endSessions(
-      victims.map(({ id }) => id),
-      { onProgress: () => void (transfer ??= client.cluster.transferLeadership()) },
-    );
-    const removed = ((await transfer!) % 3) + 1;
-    await until(() => victims.every(({ state }) => state === 'expired'));
-    await client.cluster.removeMembers([removed]);
-    await expect.poll(async () => (await inspector.overview()).removedIds, { timeout: 20_000 }).toEqual([removed]);
-  },
-);
+it('endSessions repeats its requests to a new leader, and the overview lists a removed member', async () => {
+  await using cluster = await start();
+  const client = clientOf(cluster);
+  await until(async () => (await client.cluster.level()).level >= 3);
+  const victims = await Promise.all(['a', 'b'].map((name) => sessionOf(cluster, name, 3_000)));
+  const inspector = new Inspector(client);
+  let transfer: Promise<number> | undefined;
+  // Leadership moves before the session's next heartbeat, so the new leader would keep the
+  // session alive unless the request is repeated.
+  await inspector.endSessions(
+    victims.map(({ id }) => id),
+    { onProgress: () => void (transfer ??= client.cluster.transferLeadership()) },
+  );
+  const removed = ((await transfer!) % 3) + 1;
+  await until(() => victims.every(({ state }) => state === 'expired'));
+  await client.cluster.removeMembers([removed]);
+  await expect.poll(async () => (await inspector.overview()).removedIds, { timeout: 20_000 }).toEqual([removed]);
+});
 
 it('a watch with reportGaps reports a gap instead of a snapshot, and the overview shows since when changes are kept', async () => {
   await using cluster = await startTestCluster({ servers: 1, server: { limits: { historyChangesMax: 100 } } });

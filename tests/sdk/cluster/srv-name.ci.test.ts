@@ -33,22 +33,18 @@ describe('a cluster with a DNS SRV name', () => {
     expect(new Set(names.asked)).toEqual(new Set([NAME]));
   });
 
-  test(
-    'the client skips a server in the SRV records that accepts connections but never responds',
-    { tags: 'slow' },
-    async () => {
-      await using cluster = await Cluster.start(1);
-      const silent = createServer().listen(0, '127.0.0.1');
-      await new Promise((resolve) => silent.once('listening', resolve));
-      const { port } = silent.address() as AddressInfo;
-      names.records.set(NAME, [port, ...portsOf(cluster)]);
-      for (let i = 0; i < 4; i += 1) {
-        await using client = createClient({ endpoints: ['zkl+srv://crew.test'] });
-        await client.exists('/');
-      }
-      silent.close();
-    },
-  );
+  test('the client skips a server in the SRV records that accepts connections but never responds', async () => {
+    await using cluster = await Cluster.start(1);
+    const silent = createServer().listen(0, '127.0.0.1');
+    await new Promise((resolve) => silent.once('listening', resolve));
+    const { port } = silent.address() as AddressInfo;
+    names.records.set(NAME, [port, ...portsOf(cluster)]);
+    for (let i = 0; i < 4; i += 1) {
+      await using client = createClient({ endpoints: ['zkl+srv://crew.test'] });
+      await client.exists('/');
+    }
+    silent.close();
+  });
 
   test('servers found by SRV name are listed once each, and can be selected by id', async () => {
     await using cluster = await Cluster.start(3);

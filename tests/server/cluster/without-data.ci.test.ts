@@ -48,7 +48,6 @@ test('a member that has lost its data answers no read, by any protocol', async (
 
 test.each(["the leader's log", 'its own log, without a quorum'])(
   'a member serves no local read halfway through %s',
-  { tags: 'slow' },
   async (source) => {
     await using cleanup = new Cleanup();
     const cluster = await planCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });

@@ -174,56 +174,52 @@ describe('watches on one server', () => {
     expect(beyond.events).toEqual([{ zxid: next.header!.zxid, type: ChangeType.CREATED, path: '/next' }]);
   });
 
-  it(
-    'watches that are not read use bounded memory, do not delay other watches, and get a reset',
-    { tags: 'slow' },
-    async () => {
-      await using cleanup = new Cleanup();
-      const { server, baseUrl } = await startServer(cleanup, {
-        limits: { historyChangesMax: 1_000, historyBytesMax: 64 << 20 },
-      });
-      const quickTransport = connectTo(cleanup, baseUrl);
-      const znodes = createClient(ZnodeService, quickTransport);
-      await znodes.create({ path: '/big' });
-      const quick = await TestWatch.start(cleanup, quickTransport, { ...SUBTREE, withData: true });
-      const slow: TestWatch[] = [];
-      for (let i = 0; i < 20; i += 1) {
-        const watch = await TestWatch.start(cleanup, connectTo(cleanup, baseUrl), { ...SUBTREE, withData: true });
-        watch.paused = true;
-        slow.push(watch);
-      }
-      const value = new Uint8Array(20_000);
-      const writes = 3_000;
-      const memoryBefore = process.memoryUsage().arrayBuffers;
-      for (let i = 0; i < writes; i += 50) {
-        await Promise.all(Array.from({ length: 50 }, () => znodes.set({ path: '/big', data: value })));
-        await until('the fast watch to receive all events', () => quick.events.length === 50);
-        // Discard the received batches, so that they do not count toward the memory measured below.
-        quick.batches.length = 0;
-      }
-      // If the server buffered the events, each of the twenty watches would take 60 MB.
-      expect(process.memoryUsage().arrayBuffers - memoryBefore).toBeLessThan(400_000_000);
-      const metrics = await (await fetch(`${baseUrl}/metrics`)).text();
-      expect(/^zkl_watches_behind\{[^}]*\} 20$/m.test(metrics)).toBe(true);
-      for (const watch of slow) watch.resume();
-      const done = await znodes.create({ path: '/done' });
-      await until('the slow ones to know how it stands', () =>
-        slow.every(
-          ({ events, batches }) =>
-            events.some(({ path }) => path === '/done') ||
-            batches.some(({ snapshot }) => snapshot?.nodes.some(({ path }) => path === '/done')),
-        ),
-      );
-      for (const { batches } of slow) {
-        // The zxids are in order across the early events, the reset, and the events after it.
-        const zxids = batches.map(({ zxid }) => zxid);
-        expect(zxids).toEqual([...zxids].sort((a, b) => Number(a - b)));
-        expect(batches.find(({ snapshot }) => snapshot !== undefined)?.snapshot?.reason).toBe(ResetReason.TOO_SLOW);
-        expect(zxids.at(-1)).toBe(done.header!.zxid);
-      }
-      expect(server.status().watches).toBe(21);
-    },
-  );
+  it('watches that are not read use bounded memory, do not delay other watches, and get a reset', async () => {
+    await using cleanup = new Cleanup();
+    const { server, baseUrl } = await startServer(cleanup, {
+      limits: { historyChangesMax: 1_000, historyBytesMax: 64 << 20 },
+    });
+    const quickTransport = connectTo(cleanup, baseUrl);
+    const znodes = createClient(ZnodeService, quickTransport);
+    await znodes.create({ path: '/big' });
+    const quick = await TestWatch.start(cleanup, quickTransport, { ...SUBTREE, withData: true });
+    const slow: TestWatch[] = [];
+    for (let i = 0; i < 20; i += 1) {
+      const watch = await TestWatch.start(cleanup, connectTo(cleanup, baseUrl), { ...SUBTREE, withData: true });
+      watch.paused = true;
+      slow.push(watch);
+    }
+    const value = new Uint8Array(20_000);
+    const writes = 3_000;
+    const memoryBefore = process.memoryUsage().arrayBuffers;
+    for (let i = 0; i < writes; i += 50) {
+      await Promise.all(Array.from({ length: 50 }, () => znodes.set({ path: '/big', data: value })));
+      await until('the fast watch to receive all events', () => quick.events.length === 50);
+      // Discard the received batches, so that they do not count toward the memory measured below.
+      quick.batches.length = 0;
+    }
+    // If the server buffered the events, each of the twenty watches would take 60 MB.
+    expect(process.memoryUsage().arrayBuffers - memoryBefore).toBeLessThan(400_000_000);
+    const metrics = await (await fetch(`${baseUrl}/metrics`)).text();
+    expect(/^zkl_watches_behind\{[^}]*\} 20$/m.test(metrics)).toBe(true);
+    for (const watch of slow) watch.resume();
+    const done = await znodes.create({ path: '/done' });
+    await until('the slow ones to know how it stands', () =>
+      slow.every(
+        ({ events, batches }) =>
+          events.some(({ path }) => path === '/done') ||
+          batches.some(({ snapshot }) => snapshot?.nodes.some(({ path }) => path === '/done')),
+      ),
+    );
+    for (const { batches } of slow) {
+      // The zxids are in order across the early events, the reset, and the events after it.
+      const zxids = batches.map(({ zxid }) => zxid);
+      expect(zxids).toEqual([...zxids].sort((a, b) => Number(a - b)));
+      expect(batches.find(({ snapshot }) => snapshot !== undefined)?.snapshot?.reason).toBe(ResetReason.TOO_SLOW);
+      expect(zxids.at(-1)).toBe(done.header!.zxid);
+    }
+    expect(server.status().watches).toBe(21);
+  });
 });
 
 describe('large batches', () => {
@@ -286,114 +282,106 @@ describe('large batches', () => {
 });
 
 describe('watches in a cluster', () => {
-  it(
-    'a watch that resumes on other servers during elections delivers each change exactly once, in order',
-    { tags: 'slow' },
-    async () => {
-      await using cleanup = new Cleanup();
-      const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
-      const transports = new Map([1, 2, 3].map((id) => [id, connectTo(cleanup, cluster.url(id))]));
-      const down = new Set<number>();
-      const up = (): number[] => [1, 2, 3].filter((id) => !down.has(id));
-      await createClient(ZnodeService, transports.get(1)!).create({ path: '/log' });
+  it('a watch that resumes on other servers during elections delivers each change exactly once, in order', async () => {
+    await using cleanup = new Cleanup();
+    const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
+    const transports = new Map([1, 2, 3].map((id) => [id, connectTo(cleanup, cluster.url(id))]));
+    const down = new Set<number>();
+    const up = (): number[] => [1, 2, 3].filter((id) => !down.has(id));
+    await createClient(ZnodeService, transports.get(1)!).create({ path: '/log' });
 
-      // The writers use write ids, so each create is applied once despite failures. Acknowledged
-      // paths are recorded.
-      const acknowledged: string[] = [];
-      let stop = false;
-      let written = false;
-      const writers = Array.from({ length: 4 }, async (_, writer) => {
-        for (let requestId = 1; !stop; requestId += 1) {
-          const writeId = {
-            clientId: `w${writer}`,
-            requestId: BigInt(requestId),
-            answeredThrough: BigInt(requestId - 1),
-          };
-          for (let answered = false; !answered;) {
-            const id = up()[requestId % up().length]!;
-            const znodes = createClient(ZnodeService, transports.get(id)!);
-            const write = { path: `/log/w${writer}-${requestId}-`, sequential: true, writeId };
-            const reply = await znodes.create(write, { timeoutMs: 2_000 }).catch(() => undefined);
-            answered = reply !== undefined;
-            if (reply !== undefined) acknowledged.push(reply.path);
-          }
+    // The writers use write ids, so each create is applied once despite failures. Acknowledged
+    // paths are recorded.
+    const acknowledged: string[] = [];
+    let stop = false;
+    let written = false;
+    const writers = Array.from({ length: 4 }, async (_, writer) => {
+      for (let requestId = 1; !stop; requestId += 1) {
+        const writeId = {
+          clientId: `w${writer}`,
+          requestId: BigInt(requestId),
+          answeredThrough: BigInt(requestId - 1),
+        };
+        for (let answered = false; !answered;) {
+          const id = up()[requestId % up().length]!;
+          const znodes = createClient(ZnodeService, transports.get(id)!);
+          const write = { path: `/log/w${writer}-${requestId}-`, sequential: true, writeId };
+          const reply = await znodes.create(write, { timeoutMs: 2_000 }).catch(() => undefined);
+          answered = reply !== undefined;
+          if (reply !== undefined) acknowledged.push(reply.path);
         }
-      });
-
-      // One watcher is cancelled repeatedly, and each time resumes on another server from the last
-      // zxid it saw.
-      const told: { zxid: bigint; path: string }[] = [];
-      let resumes = 0;
-      const watcher = (async () => {
-        let from = 0n;
-        while (!written || told.length < acknowledged.length) {
-          resumes += 1;
-          const id = up()[resumes % up().length]!;
-          const request = { path: '/log', scope: WatchScope.SUBTREE, types: [ChangeType.CREATED], fromZxid: from };
-          const watch = new TestWatch(transports.get(id)!, { ...request, progressIntervalMs: 100 });
-          const endMs = performance.now() + 50 + Math.random() * 200;
-          let taken = 0;
-          while (performance.now() < endMs && !watch.closed) await new Promise((resolve) => setTimeout(resolve, 5));
-          for (; taken < watch.batches.length; taken += 1) {
-            const { zxid, events, snapshot } = watch.batches[taken]!;
-            expect(snapshot).toBeUndefined();
-            for (const { path } of events) if (path !== '/log') told.push({ zxid, path });
-            expect(zxid).toBeGreaterThanOrEqual(from);
-            from = zxid;
-          }
-          watch.stop();
-        }
-      })();
-
-      for (let round = 0; round < 5; round += 1) {
-        const leaderId = await cluster.untilLeader();
-        down.add(leaderId);
-        await cluster.kill([leaderId]);
-        await cluster.leader();
-        const before = acknowledged.length;
-        await until('writes under the next leader', () => acknowledged.length > before + 20);
-        await cluster.start(leaderId);
-        await cluster.untilUp();
-        down.delete(leaderId);
       }
-      await until('the watcher to have gone on elsewhere often', () => resumes > 10);
-      stop = true;
-      await Promise.all(writers);
-      written = true;
-      await watcher;
+    });
 
-      const zxids = told.map(({ zxid }) => zxid);
-      expect(zxids).toEqual([...new Set(zxids)].sort((a, b) => (a < b ? -1 : 1)));
-      expect(told.map(({ path }) => path).sort()).toEqual([...acknowledged].sort());
-    },
-  );
+    // One watcher is cancelled repeatedly, and each time resumes on another server from the last
+    // zxid it saw.
+    const told: { zxid: bigint; path: string }[] = [];
+    let resumes = 0;
+    const watcher = (async () => {
+      let from = 0n;
+      while (!written || told.length < acknowledged.length) {
+        resumes += 1;
+        const id = up()[resumes % up().length]!;
+        const request = { path: '/log', scope: WatchScope.SUBTREE, types: [ChangeType.CREATED], fromZxid: from };
+        const watch = new TestWatch(transports.get(id)!, { ...request, progressIntervalMs: 100 });
+        const endMs = performance.now() + 50 + Math.random() * 200;
+        let taken = 0;
+        while (performance.now() < endMs && !watch.closed) await new Promise((resolve) => setTimeout(resolve, 5));
+        for (; taken < watch.batches.length; taken += 1) {
+          const { zxid, events, snapshot } = watch.batches[taken]!;
+          expect(snapshot).toBeUndefined();
+          for (const { path } of events) if (path !== '/log') told.push({ zxid, path });
+          expect(zxid).toBeGreaterThanOrEqual(from);
+          from = zxid;
+        }
+        watch.stop();
+      }
+    })();
 
-  it(
-    'a watch is reset if it resumes on a server that has caught up from a snapshot of the leader',
-    { tags: 'slow' },
-    async () => {
-      await using cleanup = new Cleanup();
-      const limits = { snapshotEveryBytes: 64 * 1024, logSegmentBytes: 64 * 1024, logRetainedBytes: 0 };
-      const cluster = await startCluster(cleanup, 3, { limits });
+    for (let round = 0; round < 5; round += 1) {
       const leaderId = await cluster.untilLeader();
-      const laggard = [1, 2, 3].find((id) => id !== leaderId)!;
-      const znodes = createClient(ZnodeService, connectTo(cleanup, cluster.url(leaderId)));
-      const { header } = await znodes.create({ path: '/first' });
-      await cluster.servers.get(laggard)!.stop({ graceful: false });
-      const value = new Uint8Array(10_000);
-      let last = 0n;
-      for (let i = 0; i < 300; i += 1) last = (await znodes.create({ path: `/n${i}`, data: value })).header!.zxid;
-      await (
-        await cluster.start(laggard)
-      ).ready;
-      const transport = connectTo(cleanup, cluster.url(laggard));
-      // The watch asks for changes that this server received only as part of a snapshot.
-      const watch = await TestWatch.start(cleanup, transport, { ...SUBTREE, fromZxid: header!.zxid });
-      const nodes = (): string[] =>
-        watch.batches.flatMap(({ snapshot }) => snapshot?.nodes.map(({ path }) => path) ?? []);
-      await until('the whole state', () => watch.batches.some(({ zxid }) => zxid >= last));
-      const seen = new Set([...nodes(), ...watch.events.map(({ path }) => path)]);
-      for (let i = 0; i < 300; i += 1) expect(seen.has(`/n${i}`)).toBe(true);
-    },
-  );
+      down.add(leaderId);
+      await cluster.kill([leaderId]);
+      await cluster.leader();
+      const before = acknowledged.length;
+      await until('writes under the next leader', () => acknowledged.length > before + 20);
+      await cluster.start(leaderId);
+      await cluster.untilUp();
+      down.delete(leaderId);
+    }
+    await until('the watcher to have gone on elsewhere often', () => resumes > 10);
+    stop = true;
+    await Promise.all(writers);
+    written = true;
+    await watcher;
+
+    const zxids = told.map(({ zxid }) => zxid);
+    expect(zxids).toEqual([...new Set(zxids)].sort((a, b) => (a < b ? -1 : 1)));
+    expect(told.map(({ path }) => path).sort()).toEqual([...acknowledged].sort());
+  });
+
+  it('a watch is reset if it resumes on a server that has caught up from a snapshot of the leader', async () => {
+    await using cleanup = new Cleanup();
+    const limits = { snapshotEveryBytes: 64 * 1024, logSegmentBytes: 64 * 1024, logRetainedBytes: 0 };
+    const cluster = await startCluster(cleanup, 3, { limits });
+    const leaderId = await cluster.untilLeader();
+    const laggard = [1, 2, 3].find((id) => id !== leaderId)!;
+    const znodes = createClient(ZnodeService, connectTo(cleanup, cluster.url(leaderId)));
+    const { header } = await znodes.create({ path: '/first' });
+    await cluster.servers.get(laggard)!.stop({ graceful: false });
+    const value = new Uint8Array(10_000);
+    let last = 0n;
+    for (let i = 0; i < 300; i += 1) last = (await znodes.create({ path: `/n${i}`, data: value })).header!.zxid;
+    await (
+      await cluster.start(laggard)
+    ).ready;
+    const transport = connectTo(cleanup, cluster.url(laggard));
+    // The watch asks for changes that this server received only as part of a snapshot.
+    const watch = await TestWatch.start(cleanup, transport, { ...SUBTREE, fromZxid: header!.zxid });
+    const nodes = (): string[] =>
+      watch.batches.flatMap(({ snapshot }) => snapshot?.nodes.map(({ path }) => path) ?? []);
+    await until('the whole state', () => watch.batches.some(({ zxid }) => zxid >= last));
+    const seen = new Set([...nodes(), ...watch.events.map(({ path }) => path)]);
+    for (let i = 0; i < 300; i += 1) expect(seen.has(`/n${i}`)).toBe(true);
+  });
 });

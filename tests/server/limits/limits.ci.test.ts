@@ -39,38 +39,34 @@ it('a server throttles requests beyond its in-flight limit, and frees capacity w
   expect((await register.write({ value: new Uint8Array(1) })).version).toBe(1);
 });
 
-it(
-  "the cluster rejects data that would not fit in every server's memory, and serves all other requests",
-  { tags: 'slow' },
-  async () => {
-    await using cleanup = new Cleanup();
-    const cluster = await planCluster(cleanup, 3);
-    // One server has a lower limit than the others. Any leader must enforce the lowest limit.
-    const maxOf = [12, 4, 8].map((mib) => mib * 1_048_576);
-    for (const [i, dataBytesMax] of maxOf.entries()) await cluster.start(i + 1, { limits: { dataBytesMax } });
-    await cluster.untilUp();
+it("the cluster rejects data that would not fit in every server's memory, and serves all other requests", async () => {
+  await using cleanup = new Cleanup();
+  const cluster = await planCluster(cleanup, 3);
+  // One server has a lower limit than the others. Any leader must enforce the lowest limit.
+  const maxOf = [12, 4, 8].map((mib) => mib * 1_048_576);
+  for (const [i, dataBytesMax] of maxOf.entries()) await cluster.start(i + 1, { limits: { dataBytesMax } });
+  await cluster.untilUp();
 
-    for (const [i, endpoint] of cluster.endpoints.entries()) {
-      // Cover both encodings of the error: a session stream carries the code itself, and a unary
-      // call carries it as an error detail.
-      await using client = createZklClient({ endpoints: [endpoint], server: i + 1, stream: i !== 1 });
-      const value = new Uint8Array(1_000_000);
-      let taken = 0;
-      const fill = async (): Promise<never> => {
-        for (;;) {
-          await client.create(`/${i}-${taken}`, value);
-          taken += 1;
-        }
-      };
-      const refusal = await fill().catch((reason: unknown) => reason);
-      expect(refusal).toMatchObject({ code: 'MEMORY_FULL', outcome: 'rejected' });
-      expect(taken).toBe(4);
-      expect((await client.get(`/${i}-0`)).data).toHaveLength(value.length);
-      await client.set(`/${i}-1`, value);
-      for (let n = 0; n < taken; n++) await client.delete(`/${i}-${n}`);
-    }
-  },
-);
+  for (const [i, endpoint] of cluster.endpoints.entries()) {
+    // Cover both encodings of the error: a session stream carries the code itself, and a unary
+    // call carries it as an error detail.
+    await using client = createZklClient({ endpoints: [endpoint], server: i + 1, stream: i !== 1 });
+    const value = new Uint8Array(1_000_000);
+    let taken = 0;
+    const fill = async (): Promise<never> => {
+      for (;;) {
+        await client.create(`/${i}-${taken}`, value);
+        taken += 1;
+      }
+    };
+    const refusal = await fill().catch((reason: unknown) => reason);
+    expect(refusal).toMatchObject({ code: 'MEMORY_FULL', outcome: 'rejected' });
+    expect(taken).toBe(4);
+    expect((await client.get(`/${i}-0`)).data).toHaveLength(value.length);
+    await client.set(`/${i}-1`, value);
+    for (let n = 0; n < taken; n++) await client.delete(`/${i}-${n}`);
+  }
+});
 
 it('a server also throttles by bytes in flight, and still admits a small request', async () => {
   await using cleanup = new Cleanup();

@@ -189,27 +189,23 @@ const known = [
 ];
 
 describe('the fast path for plain unary gRPC', () => {
-  it(
-    'the gRPC fast path responds like the Connect library to random sequences of calls',
-    { tags: 'slow' },
-    async () => {
-      const seen = new Set<unknown>();
-      await fc.assert(
-        fc.asyncProperty(fc.array(call, { minLength: 20, maxLength: 60 }), async (calls) => {
-          for (const { method, message } of calls) {
-            const { status } = await askBoth(method, frame(message));
-            seen.add(`${method.name} ${status === '0' ? 'ok' : 'failed'}`);
-          }
-        }),
-        { numRuns: 15, endOnFailure: true, examples: [[known]] },
-      );
-      // Check coverage: every method succeeded at least once, and every method that can fail did.
-      for (const [{ name }] of requests) expect([...seen]).toContain(`${name} ok`);
-      for (const name of ['Create', 'Set', 'Delete', 'Get', 'Exists', 'ListChildren', 'Check']) {
-        expect([...seen]).toContain(`${name} failed`);
-      }
-    },
-  );
+  it('the gRPC fast path responds like the Connect library to random sequences of calls', async () => {
+    const seen = new Set<unknown>();
+    await fc.assert(
+      fc.asyncProperty(fc.array(call, { minLength: 20, maxLength: 60 }), async (calls) => {
+        for (const { method, message } of calls) {
+          const { status } = await askBoth(method, frame(message));
+          seen.add(`${method.name} ${status === '0' ? 'ok' : 'failed'}`);
+        }
+      }),
+      { numRuns: 15, endOnFailure: true, examples: [[known]] },
+    );
+    // Check coverage: every method succeeded at least once, and every method that can fail did.
+    for (const [{ name }] of requests) expect([...seen]).toContain(`${name} ok`);
+    for (const name of ['Create', 'Set', 'Delete', 'Get', 'Exists', 'ListChildren', 'Check']) {
+      expect([...seen]).toContain(`${name} failed`);
+    }
+  });
 
   const { get, set } = ZnodeService.method;
   const root = toBinary(get.input, create(get.input, { path: '/' }));

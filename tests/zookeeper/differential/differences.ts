@@ -26,7 +26,7 @@ const session = (which: string, timeoutMs: number): string => `${which} session,
 export const DIFFERENCES: Readonly<Record<string, Shown | TestedElsewhere>> = {
   'the leader fails': {
     test: [
-      'tests/zookeeper/cluster.test.ts',
+      'tests/zookeeper/cluster.ci.test.ts',
       'ZooKeeper clients of the other servers do not notice the loss of the leader',
     ],
   },
@@ -53,11 +53,11 @@ export const DIFFERENCES: Readonly<Record<string, Shown | TestedElsewhere>> = {
     zkl: [session('no', 0)],
   },
   '`sync`': {
-    test: ['tests/zookeeper/cluster.test.ts', 'neither confirms a ZooKeeper sync nor reports a session as expired'],
+    test: ['tests/zookeeper/cluster.ci.test.ts', 'neither confirms a ZooKeeper sync nor reports a session as expired'],
   },
   'TTL znodes and empty containers': {
     test: [
-      'tests/zookeeper/server.test.ts',
+      'tests/zookeeper/server.ci.test.ts',
       'TTL znodes and empty containers of ZooKeeper clients are deleted without extra options',
     ],
   },

@@ -44,22 +44,18 @@ describe('a simulation that is stepped manually', () => {
     expect(cluster.servers.every(({ run }) => run?.node.status.serving)).toBe(true);
   });
 
-  it(
-    'simulated servers with clients elect a new leader and converge after the test stops the leader',
-    { tags: 'slow' },
-    async () => {
-      const override = { ...QUIET, clients: 1, operatorErrors: [], upgrades: false, safetyMs: 4_000 };
-      const world = prepareSeed(WORLD_LEVEL, 1, { override });
-      const events = world.events();
-      expect(await runEvents(events, () => leaderOf(world) === undefined)).toBe(true);
-      const first = world.servers.find(({ isLeading }) => isLeading)!;
-      first.stop();
-      expect(await runEvents(events, () => first.isRunning)).toBe(true);
-      expect(await runEvents(events, () => leaderOf(world, first) === undefined)).toBe(true);
-      expect(await runEvents(events)).toBe(false);
-      expect(world.calls.some(({ outcome }) => outcome === 'done')).toBe(true);
-    },
-  );
+  it('simulated servers with clients elect a new leader and converge after the test stops the leader', async () => {
+    const override = { ...QUIET, clients: 1, operatorErrors: [], upgrades: false, safetyMs: 4_000 };
+    const world = prepareSeed(WORLD_LEVEL, 1, { override });
+    const events = world.events();
+    expect(await runEvents(events, () => leaderOf(world) === undefined)).toBe(true);
+    const first = world.servers.find(({ isLeading }) => isLeading)!;
+    first.stop();
+    expect(await runEvents(events, () => first.isRunning)).toBe(true);
+    expect(await runEvents(events, () => leaderOf(world, first) === undefined)).toBe(true);
+    expect(await runEvents(events)).toBe(false);
+    expect(world.calls.some(({ outcome }) => outcome === 'done')).toBe(true);
+  });
 
   it('a simulation that is stepped manually has the same trace hash as an uninterrupted run', async () => {
     const cluster = prepareSeed(NODE_LEVEL, 3);
