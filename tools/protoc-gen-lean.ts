@@ -88,7 +88,7 @@ function outlineFile(serviceNames: readonly string[], methodNames: (typeof METHO
     '/* eslint-disable */',
     '',
     'import type * as full from "../index.js";',
-    'import { describeOutline } from "../outline.js";',
+    'import { describeOutline } from "../descriptor-outline.js";',
     '',
     ...[...enums].flatMap(({ name, values }) => [
       `export const ${name} = { ${values.map((value) => `${value.localName}: ${value.number}`).join(', ')} } as const;`,
