@@ -6,8 +6,8 @@ import { freshProgram } from '@zkl/dev-tools/fresh-program';
 import { buildProgram } from '../../tests/build/build-program.js';
 import { ReleaseSource } from '../../tests/upgrade/release-source.js';
 import { cpuTimeMs } from './cpu-time.js';
-import type { Cleanup } from './locks/cleanup.js';
-import type { Sdk } from './locks/zkl.js';
+import type { Cleanup } from './cleanup.js';
+import type { Sdk } from './release-sdk.js';
 
 /** Server processes in a temporary folder, which is removed at the end. */
 export async function withCluster<T>(

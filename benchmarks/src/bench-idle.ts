@@ -8,7 +8,7 @@ import { formatNumber } from './compare/report/tables.js';
 import { Cluster } from './compare/systems/cluster.js';
 import type { Usage } from './compare/systems/usage.js';
 import { Toolbox } from './compare/toolbox.js';
-import { Cleanup } from './locks/cleanup.js';
+import { Cleanup } from './cleanup.js';
 
 const SERVERS = 3;
 const KEYS = 300;

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { openDataFolder } from '@zkl/log-store';
 import { inAlternatingRounds, medianRatio } from './alternating-rounds.js';
 import { median } from './latencies.js';
-import { Cleanup } from './locks/cleanup.js';
+import { Cleanup } from './cleanup.js';
 
 /** Options of `bench log-store`. */
 export interface BenchLogStoreOptions {

@@ -10,7 +10,7 @@ import { etcdServers } from './compare/systems/etcd.js';
 import type { Place, ServerKind } from './compare/systems/system.js';
 import { zklServers } from './compare/systems/zkl.js';
 import { median } from './latencies.js';
-import { Cleanup } from './locks/cleanup.js';
+import { Cleanup } from './cleanup.js';
 
 interface LinksOptions {
   readonly roundTripsMs: readonly number[];

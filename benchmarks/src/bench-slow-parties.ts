@@ -2,8 +2,8 @@ import { ReleaseSource } from '../../tests/upgrade/release-source.js';
 import { buildProgram } from '../../tests/build/build-program.js';
 import { median } from './latencies.js';
 import { builtSdk } from './locks/built-sdk.js';
-import { Cleanup } from './locks/cleanup.js';
-import type { Sdk } from './locks/zkl.js';
+import { Cleanup } from './cleanup.js';
+import type { Sdk } from './release-sdk.js';
 import { runScene, type Observation, type Release, type Scene } from './slow-party-scene.js';
 
 /** The scenes, by who is slow. */

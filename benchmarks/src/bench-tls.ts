@@ -7,8 +7,8 @@ import { serverCpuMs, withCluster } from './bench-cluster.js';
 import { usageOf } from './compare/systems/usage.js';
 import { inAlternatingRounds, medianRatio } from './alternating-rounds.js';
 import { builtSdk } from './locks/built-sdk.js';
-import { Cleanup } from './locks/cleanup.js';
-import type { Sdk } from './locks/zkl.js';
+import { Cleanup } from './cleanup.js';
+import type { Sdk } from './release-sdk.js';
 import { policyWith } from './benchmark-policy.js';
 import { WriteLoad } from './write-load.js';
 

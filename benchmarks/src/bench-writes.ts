@@ -2,7 +2,7 @@ import { serverCpuMs, startVersion, withCluster, type Version } from './bench-cl
 import { inAlternatingRounds, medianRatio } from './alternating-rounds.js';
 import { median, type Latencies } from './latencies.js';
 import { builtSdk } from './locks/built-sdk.js';
-import { Cleanup } from './locks/cleanup.js';
+import { Cleanup } from './cleanup.js';
 import { WriteLoad } from './write-load.js';
 
 /** Options of `bench writes`. */

@@ -7,8 +7,8 @@ import { LinkProxy } from '../../tests/robustness/network/link-proxy.js';
 import { Path } from '../../tests/robustness/network/path.js';
 import { Random } from '../../tests/robustness/workload/random.js';
 import { until } from '../../tests/support/until.js';
-import { Cleanup } from './locks/cleanup.js';
-import type { Sdk } from './locks/zkl.js';
+import { Cleanup } from './cleanup.js';
+import type { Sdk } from './release-sdk.js';
 
 export interface Release {
   readonly name: string;

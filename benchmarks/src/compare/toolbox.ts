@@ -1,4 +1,4 @@
-import { Cleanup } from '../locks/cleanup.js';
+import { Cleanup } from '../cleanup.js';
 import type { Peers } from './peers/find-peers.js';
 import { etcdServers } from './systems/etcd.js';
 import { PEERS, type Launch, type ServerKind, type SystemName } from './systems/system.js';

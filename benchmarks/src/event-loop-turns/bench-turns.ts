@@ -13,7 +13,7 @@ import { Generator } from '../compare/generators/generator.js';
 import { Fleet } from '../fleet/fleet.js';
 import { dialerOf } from '../limits/zookeeper-session.js';
 import { builtSdk } from '../locks/built-sdk.js';
-import { Cleanup } from '../locks/cleanup.js';
+import { Cleanup } from '../cleanup.js';
 import { EventLoopProbe } from '../event-loop-probe.js';
 import { LOAD_SCENES } from './load-scenes.js';
 import type { Run, Scene } from './scene.js';

@@ -4,7 +4,7 @@ import type { Client, Session } from '@zkl/client-sdk';
 import pLimit from 'p-limit';
 import { scatteredName } from '../fleet/fleet-events.js';
 import type { Fleet, Watcher } from '../fleet/fleet.js';
-import type { Cleanup } from '../locks/cleanup.js';
+import type { Cleanup } from '../cleanup.js';
 
 /** What one run of a scene works with. The runs of a scene share their cluster. */
 export interface Run {

@@ -3,7 +3,7 @@ import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { withCluster } from '../bench-cluster.js';
 import { bundlerOf } from '../compare/systems/zkl-programs.js';
-import { Cleanup } from '../locks/cleanup.js';
+import { Cleanup } from '../cleanup.js';
 import { BULK_FEATURES } from './bulk-features.js';
 import { CALL_FEATURES, PLAIN } from './call-features.js';
 import type { Sdk } from './callers.js';

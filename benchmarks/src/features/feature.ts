@@ -1,5 +1,5 @@
 import type { Client } from '@zkl/client-sdk';
-import type { Cleanup } from '../locks/cleanup.js';
+import type { Cleanup } from '../cleanup.js';
 import type { Callers, Sdk } from './callers.js';
 
 /** The value of every znode. */

@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { createClient, type Interceptor, type Transport } from '@connectrpc/connect';
 import { createConnectTransport, createGrpcTransport, Http2SessionManager } from '@connectrpc/connect-node';
 import { connectRawClient, OP, requests } from '@zkl/zookeeper/testing';
-import type { Cleanup } from '../locks/cleanup.js';
+import type { Cleanup } from '../cleanup.js';
 import { SERVICES, type Callers, type Sdk } from './callers.js';
 import type { Feature, Scene } from './feature.js';
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { ProcessCluster } from '@zkl/cli/cluster';
 import type { Client } from '@zkl/client-sdk';
 import { eventually } from '../../../tests/support/until.js';
-import { Cleanup } from '../locks/cleanup.js';
+import { Cleanup } from '../cleanup.js';
 import type { Feature, Scene } from './feature.js';
 import type { Programs } from './interfaces.js';
 

@@ -4,7 +4,7 @@ import type { ProcessCluster } from '@zkl/cli/cluster';
 import { until } from '../../../tests/support/until.js';
 import { serverCpuMs, withCluster } from '../bench-cluster.js';
 import { builtSdk } from '../locks/built-sdk.js';
-import { Cleanup } from '../locks/cleanup.js';
+import { Cleanup } from '../cleanup.js';
 import { takePeakMiB } from '../memory/peak-memory.js';
 import { policyWith } from '../benchmark-policy.js';
 import { SteadyWrites } from '../steady-writes.js';

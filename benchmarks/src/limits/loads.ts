@@ -5,7 +5,7 @@ import { SessionService } from '@zkl/protocol';
 import { toBigint } from '../../../packages/client-sdk/src/base/zxid.js';
 import { internalsOf } from '../../../packages/client-sdk/src/recipes/internal/internals-of.js';
 import { until } from '../../../tests/support/until.js';
-import type { Cleanup } from '../locks/cleanup.js';
+import type { Cleanup } from '../cleanup.js';
 import { dialerOf, ZooKeeperSession } from './zookeeper-session.js';
 
 /** What a load of `bench limits` runs on. */

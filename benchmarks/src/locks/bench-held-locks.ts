@@ -7,7 +7,7 @@ import { freshProgram } from '@zkl/dev-tools/fresh-program';
 import { sdkOf, startVersion, withCluster } from '../bench-cluster.js';
 import type { HolderCommand, HolderReport } from '../bin/lock-holder.js';
 import { usageOf } from '../compare/systems/usage.js';
-import { Cleanup } from './cleanup.js';
+import { Cleanup } from '../cleanup.js';
 
 /** Options of `bench held-locks`. */
 export interface BenchHeldLocksOptions {

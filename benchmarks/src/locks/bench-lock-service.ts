@@ -8,7 +8,7 @@ import type { ServerKind } from '../compare/systems/system.js';
 import { zklServers } from '../compare/systems/zkl.js';
 import { inAlternatingRounds, medianRatio } from '../alternating-rounds.js';
 import { median } from '../latencies.js';
-import { Cleanup } from './cleanup.js';
+import { Cleanup } from '../cleanup.js';
 
 interface LockServiceOptions {
   readonly rounds: number;

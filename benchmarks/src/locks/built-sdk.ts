@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { buildFile } from '../../../tests/build/build-program.js';
 import { makeBuildDirectory } from '../../../tests/build/reaper.js';
-import type { Cleanup } from './cleanup.js';
-import type { Sdk } from './zkl.js';
+import type { Cleanup } from '../cleanup.js';
+import type { Sdk } from '../release-sdk.js';
 
 const ENTRY = fileURLToPath(new URL('../../../tests/upgrade/this-sdk.ts', import.meta.url));
 const PACKAGE = fileURLToPath(new URL('../../../packages/client-sdk', import.meta.url));

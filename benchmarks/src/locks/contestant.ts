@@ -1,6 +1,3 @@
-import type { Cleanup } from './cleanup.js';
-import type { Say } from '../compare/peers/packages.js';
-
 /** One way to lock, with its servers running. */
 export interface Contestant {
   readonly name: string;
@@ -23,16 +20,6 @@ export interface Contestant {
 
 /** Waits for a permit through the client with this number. */
 export type AcquirePermit = (instance: number) => Promise<{ release(): Promise<unknown> }>;
-
-/** What contestants are made with. */
-export interface Surroundings {
-  /** Everything that is started ends with it, the last first. */
-  readonly cleanup: Cleanup;
-  /** For data, on the disk that is measured. */
-  readonly folder: string;
-  readonly say: Say;
-  readonly mayInstall: boolean;
-}
 
 /** Callers of free locks, at most. */
 export const CALLERS_MAX = 64;

@@ -5,7 +5,8 @@ import { freePorts } from '../../../tests/support/ports.js';
 import { findEtcd } from '../compare/peers/find-peers.js';
 import { etcdServers } from '../compare/systems/etcd.js';
 import { endProcess, startProcess } from '../compare/systems/process.js';
-import type { Contestant, Surroundings } from './contestant.js';
+import type { Surroundings } from '../stores/surroundings.js';
+import type { Contestant } from './contestant.js';
 import { npmClient } from './npm-clients.js';
 
 interface Etcd {

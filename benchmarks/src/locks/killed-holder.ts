@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { startProgram } from '../../../tests/sdk/start-program.js';
-import type { Sdk } from './zkl.js';
+import type { Sdk } from '../release-sdk.js';
 
 const PATH = '/locks/killed';
 

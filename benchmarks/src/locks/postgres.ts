@@ -1,5 +1,6 @@
 import { findPostgres, startPostgres } from '../stores/postgres-server.js';
-import { CALLERS_MAX, type Contestant, type Surroundings } from './contestant.js';
+import type { Surroundings } from '../stores/surroundings.js';
+import { CALLERS_MAX, type Contestant } from './contestant.js';
 import { npmClient } from './npm-clients.js';
 
 interface Connection {

@@ -1,6 +1,7 @@
 import { findProgram } from '../compare/peers/packages.js';
 import { startRedis } from '../stores/redis-server.js';
-import { INSTANCES, PERMITS, type AcquirePermit, type Contestant, type Surroundings } from './contestant.js';
+import type { Surroundings } from '../stores/surroundings.js';
+import { INSTANCES, PERMITS, type AcquirePermit, type Contestant } from './contestant.js';
 import { npmClient } from './npm-clients.js';
 
 interface RedisClient {

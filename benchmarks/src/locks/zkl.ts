@@ -1,11 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import type * as sdk from '@zkl/client-sdk';
-import type * as recipes from '@zkl/client-sdk/recipes/lock';
-import type { Cleanup } from './cleanup.js';
+import type { Cleanup } from '../cleanup.js';
+import type { Sdk } from '../release-sdk.js';
 import { CALLERS_MAX, INSTANCES, PERMITS, type AcquirePermit, type Contestant } from './contestant.js';
-
-/** The SDK of some release. */
-export type Sdk = Pick<typeof sdk, 'createClient' | 'Semaphore' | 'withLock'> & Pick<typeof recipes, 'Lock'>;
 
 /** `withLock` with its defaults. All callers share one client, as with redlock and etcd3. */
 export async function zklLocks(

@@ -10,7 +10,7 @@ import { saveBackup } from '@zkl/client-sdk/backup';
 import { SERVER_NODE_FLAGS } from '@zkl/server/internal/command-line';
 import { until } from '../../../tests/support/until.js';
 import { buildZklPrograms } from '../compare/systems/zkl-programs.js';
-import { Cleanup } from '../locks/cleanup.js';
+import { Cleanup } from '../cleanup.js';
 import { SteadyWrites } from '../steady-writes.js';
 import { DATA_BYTES_MAX, FullTree } from './full-tree.js';
 import { takePeakMiB } from './peak-memory.js';

@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Cleanup } from '../locks/cleanup.js';
+import { Cleanup } from '../cleanup.js';
 import { CLIENTS_BASE } from '../locks/npm-clients.js';
 import type { Job } from './instance/protocol.js';
 import { planJobs } from './jobs.js';

@@ -1,7 +1,7 @@
 import { findProgram, run } from '../compare/peers/packages.js';
 import { Cluster } from '../compare/systems/cluster.js';
 import { zklServers } from '../compare/systems/zkl.js';
-import type { Surroundings } from '../locks/contestant.js';
+import type { Surroundings } from '../stores/surroundings.js';
 import { npmClient } from '../locks/npm-clients.js';
 import { findPostgres, startPostgres } from '../stores/postgres-server.js';
 import { startRedis } from '../stores/redis-server.js';

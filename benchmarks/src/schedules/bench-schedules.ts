@@ -2,7 +2,7 @@ import { fileURLToPath } from 'node:url';
 import { createClient } from '@zkl/client-sdk';
 import { freshProgram } from '@zkl/dev-tools/fresh-program';
 import { sdkOf, withCluster } from '../bench-cluster.js';
-import { Cleanup } from '../locks/cleanup.js';
+import { Cleanup } from '../cleanup.js';
 import { equalRows, variedRows } from './job-rows.js';
 import { JobService } from './job-service.js';
 import { JobTrial, type Step } from './job-trial.js';

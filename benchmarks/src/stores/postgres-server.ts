@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { freePort } from '../../../tests/support/ports.js';
 import type { Launch } from '../compare/systems/system.js';
-import type { Surroundings } from '../locks/contestant.js';
+import type { Surroundings } from './surroundings.js';
 import { StoreServer } from './store-server.js';
 
 /** Debian installs each major version in a subdirectory. */

@@ -1,7 +1,7 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { freePort } from '../../../tests/support/ports.js';
-import type { Surroundings } from '../locks/contestant.js';
+import type { Surroundings } from './surroundings.js';
 import { StoreServer } from './store-server.js';
 
 /** Starts an empty `redis-server` with these additional flags. */

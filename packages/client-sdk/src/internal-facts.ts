@@ -7,7 +7,7 @@
  */
 export { clockFindings } from './inspect/clock-notes.js';
 export type { DataFacts, ServerReport } from './inspect/facts/facts.js';
-export { readDataFacts, readOverview, REQUEST_FAILED, type FullOverview } from './inspect/facts/read-facts.js';
+export { readDataFacts, readOverview, REQUEST_FAILED, type FullOverview } from './inspect/read-facts.js';
 export { THRESHOLDS } from './inspect/facts/thresholds.js';
 export { servingFindings } from './inspect/overview.js';
 export { securityFindings } from './inspect/security-notes.js';

@@ -11,7 +11,7 @@ import { zxidToBigint } from './base/zxid-codec.js';
 import { bootstrapRestoredData } from './backup/restore/bootstrap-restored-data.js';
 import { findSource, type FoundSource } from './backup/restore/find-source.js';
 import { OldServers } from './backup/restore/old-servers.js';
-import { parseUntil } from './backup/restore/parse-restore-point.js';
+import { parseUntil } from './backup/parse-restore-point.js';
 import {
   checkMembership,
   checkRequest,

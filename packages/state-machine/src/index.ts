@@ -47,7 +47,7 @@ export {
   type WriteId,
   type Zxid,
 } from '@zkl/wire';
-export { LockIndex } from './locks/lock-index.js';
+export { LockIndex } from './lock-index.js';
 export type { LockEntry } from './locks/lock-queue.js';
 export { PERMIT_WAITER_KIND } from './locks/lock-kinds.js';
 export { isElection, matchesFilter } from './locks/lock-names.js';

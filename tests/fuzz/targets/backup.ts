@@ -7,7 +7,7 @@ import { FRAME, FrameWriter } from '../../../packages/server/src/backup/frames.j
 import { beginLog } from '../../../packages/server/src/backup/headers.js';
 import { decodeLog } from '../../../packages/server/src/backup/log-file.js';
 import { framesOf, recorded } from '../../../packages/server/src/testing/test-frames.js';
-import { parseUntil } from '../../../packages/server/src/backup/restore/parse-restore-point.js';
+import { parseUntil } from '../../../packages/server/src/backup/parse-restore-point.js';
 import { bytesOfText, codeOf, must, textOf, type FuzzTarget } from '../engine/target.js';
 
 const [BACKUP, LOG] = [recorded('zklb'), recorded('zklw')];
@@ -45,7 +45,7 @@ const NOW_MS = Date.UTC(2026, 5, 1);
 const until: FuzzTarget = {
   name: 'restore-until',
   covers: [
-    'packages/server/src/backup/restore/parse-restore-point.ts',
+    'packages/server/src/backup/parse-restore-point.ts',
     'packages/server/src/base/command-line/parse-zxid-or-time.ts',
     'packages/server/src/base/command-line/parse-time.ts',
   ],

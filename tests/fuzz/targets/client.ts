@@ -11,7 +11,7 @@ import { decodeText } from '../../../packages/client-sdk/src/engine/codec/data.j
 import { encodeEdit, jsonCodec } from '../../../packages/client-sdk/src/client/typed-znode/codec.js';
 import { AttachStream } from '../../../packages/client-sdk/src/engine/stream/connection/attach-stream.js';
 import { ExchangeStream } from '../../../packages/client-sdk/src/engine/stream/connection/exchange-stream.js';
-import { STREAMING } from '../../../packages/client-sdk/src/engine/streaming.js';
+import { STREAMING } from '../../../packages/client-sdk/src/engine/stream/connection/streaming.js';
 import type { SessionStreamListener } from '../../../packages/client-sdk/src/engine/stream/connection/session-stream.js';
 import { SharedBatch } from '../../../packages/client-sdk/src/engine/stream/watches/shared-batch.js';
 import { WatchBatches } from '../../../packages/client-sdk/src/client/watch/watch-batches.js';

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Latencies } from '../../latencies.js';
-import { Cleanup } from '../../locks/cleanup.js';
+import { Cleanup } from '../../cleanup.js';
 import { untilAborted } from '../bench.js';
 import { laterWarmupSeconds } from '../settings.js';
 import { endProcess, lastLines, startProcess } from '../systems/process.js';

@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { buildFile } from '../../../../tests/build/build-program.js';
 import { makeBuildDirectory } from '../../../../tests/build/reaper.js';
 import { ownPackages, ReleaseSource } from '../../../../tests/upgrade/release-source.js';
-import type { Cleanup } from '../../locks/cleanup.js';
+import type { Cleanup } from '../../cleanup.js';
 
 const ROOT = fileURLToPath(new URL('../../../../', import.meta.url));
 

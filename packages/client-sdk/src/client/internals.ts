@@ -5,7 +5,7 @@ import type { ClientObserver } from '../engine/shared/client-observer.js';
 import type { Diagnostics } from '../engine/shared/diagnostics.js';
 import type { Turn } from '../engine/stream/connection/stream-lock-waiters.js';
 import type { Drain } from '../engine/work/drain.js';
-import type { DeferredClose } from './session/deferred-close.js';
+import type { DeferredClose } from './deferred-close.js';
 
 /** The release of this package. A patch release must not change {@link Internals}. */
 export const RELEASE = '0.13';

@@ -1,5 +1,5 @@
 import type { ResolvedOptions } from '../engine/shared/resolve-options.js';
-import { STREAMING } from '../engine/streaming.js';
+import { STREAMING } from '../engine/stream/connection/streaming.js';
 import { HAS_ASYNC_CONTEXT } from '../engine/work/tasks.js';
 import { WriteOrigins } from '../engine/stream/writes/write-origins.js';
 import type { OpenChannel } from '../transport/channel/channel.js';

@@ -22,7 +22,7 @@ import type { ConnectOptions } from '../base/api/call-options.js';
 import type { ServerInfo } from '../base/api/cluster-results.js';
 import { Cluster } from './calls/cluster.js';
 import { ClusterAccess } from '../engine/cluster-access.js';
-import type { Streaming } from '../engine/streaming.js';
+import type { Streaming } from '../engine/stream/connection/streaming.js';
 import { createInternals, INTERNALS, ON_INTERNALS, type Internals, type OnInternalsOption } from './internals.js';
 import { StatePoller } from './state-poller.js';
 import { Register } from './calls/register.js';

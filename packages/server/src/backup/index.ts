@@ -12,6 +12,6 @@ export { isFollowFolder } from './follow-files.js';
 export type { BackupHead } from './headers.js';
 export { loadBackup, type LoadedBackup } from './load-backup.js';
 export { replayChanges, type ChangeVisitor } from './replay-changes.js';
-export { parseUntil } from './restore/parse-restore-point.js';
+export { parseUntil } from './parse-restore-point.js';
 export { isAfter, type Moment, type Until } from './restore-point.js';
 export { verifyBackup, type VerifiedRange } from './verify-backup.js';

@@ -11,9 +11,9 @@ import type {
   WorkerRecord,
 } from './checker-records.js';
 import type { WorldHistory } from './client-history.js';
-import type { MemberLists } from './members/member-lists.js';
+import type { MemberLists } from './member-lists.js';
 import type { WorldServer } from './server.js';
-import type { ZooKeeperChecker } from './zookeeper/records.js';
+import type { ZooKeeperChecker } from './zookeeper-records.js';
 
 /** The state of a simulation run that checkers can read. */
 export interface WorldView {

@@ -3,7 +3,7 @@ import { PLANTED_LIVENESS_BUGS } from '../shared/liveness/planted-bugs.js';
 import type { PlantedBug } from '../shared/planted-bug.js';
 import { USUAL_BOUNDS } from './random-limits.js';
 import { only, type WorldSettings } from './settings.js';
-import type { ZooKeeperSettings } from './zookeeper/settings.js';
+import type { ZooKeeperSettings } from './zookeeper-settings.js';
 
 /** A deliberate bug in sessions, watches, retries, transactions or recipes. */
 export interface PlantedWorldBug extends PlantedBug {

@@ -2,7 +2,7 @@ import type { ServerId } from '@zkl/consensus';
 import type { LogFields, Logger } from '@zkl/server';
 import type { CreateServerOptions } from '@zkl/server/testing';
 import type { Trace } from '../shared/trace.js';
-import { placementOptions, type Placement } from './members/member-options.js';
+import { placementOptions, type Placement } from './member-options.js';
 import type { WorldServerContext } from './server-context.js';
 import { sharedOptions, type Misconfiguration } from './shared-options.js';
 

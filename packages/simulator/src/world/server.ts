@@ -7,7 +7,7 @@ import * as zookeeper from '@zkl/zookeeper';
 import { DurableLog } from '../shared/durable-log.js';
 import { SimulatedDisk } from '../shared/simulated-disk.js';
 import type { WatchedLogStore } from '../shared/watched-log-store.js';
-import type { Placement } from './members/member-options.js';
+import type { Placement } from './member-options.js';
 import { ObservedState } from './observed-state-machine.js';
 import { PRESENT_RELEASE, PREVIOUS_RELEASE } from './simulated-releases.js';
 import { makeServerStore } from './server-store.js';

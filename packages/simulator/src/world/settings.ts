@@ -5,13 +5,13 @@ import type { DiskTimes } from '../shared/simulated-disk.js';
 import type { DrawOptions } from '../shared/simulation-level.js';
 import { drawLiveness, LIVENESS_SIZES, type LivenessSettings } from '../shared/liveness/settings.js';
 import { drawWorldBounds, USUAL_BOUNDS, type WorldBounds } from './random-limits.js';
-import { drawWorldMembers, type WorldMemberSettings } from './members/settings.js';
+import { drawWorldMembers, type WorldMemberSettings } from './member-settings.js';
 import type { WorldNetworkSettings } from './network.js';
 import { drawLeases, type LeaseSettings } from './lease-settings.js';
 import { drawPartitions, type PartitionSettings } from './partition-settings.js';
 import { drawPermits, type PermitSettings } from './permit-settings.js';
 import { drawStaleWatch, type StaleWatchSettings } from './stale-watch-settings.js';
-import { drawZooKeeper, type ZooKeeperSettings } from './zookeeper/settings.js';
+import { drawZooKeeper, type ZooKeeperSettings } from './zookeeper-settings.js';
 import { drawWork, type WorkSettings } from './work-budget-settings.js';
 
 /** The relative probability of each kind of fault in a simulation of whole servers and clients. */

@@ -3,7 +3,7 @@ import { AttachResponseSchema, Outcome } from '@zkl/protocol';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ClusterAccess } from '../../engine/cluster-access.js';
 import { resolveOptions } from '../../engine/shared/resolve-options.js';
-import { STREAMING } from '../../engine/streaming.js';
+import { STREAMING } from '../../engine/stream/connection/streaming.js';
 import type { Channel, StreamListener } from '../../transport/channel/channel.js';
 import type { SteadyClock } from './steady-clock.js';
 import { ZklSession } from './zkl-session.js';

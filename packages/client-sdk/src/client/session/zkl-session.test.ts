@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { STREAMING } from '../../engine/streaming.js';
+import { STREAMING } from '../../engine/stream/connection/streaming.js';
 import { ClusterAccess } from '../../engine/cluster-access.js';
 import { resolveOptions } from '../../engine/shared/resolve-options.js';
 import { StreamServer } from '../../testing/stream-server.js';

@@ -21,7 +21,7 @@ import { keepAliveOf } from '../../engine/stream/connection/keep-alive-request.j
 import type { PipelineSession } from '../../engine/stream/pipeline-session.js';
 import { createInternals, INTERNALS, type Internals, type SessionInternals } from '../internals.js';
 import type { Turn } from '../../engine/stream/connection/stream-lock-waiters.js';
-import { DeferredClose } from './deferred-close.js';
+import { DeferredClose } from '../deferred-close.js';
 import { ExpiryClock } from './expiry-clock.js';
 import { pingDelayMs } from './ping-delay.js';
 import type { Session, SessionState } from '../api/session.js';

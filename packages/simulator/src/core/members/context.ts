@@ -3,8 +3,8 @@ import type { EventQueue, Random } from '@zkl/testing/virtual-time';
 import type { Trace } from '../../shared/trace.js';
 import type { CoreServer } from '../server.js';
 import type { Settings } from '../settings.js';
-import type { MemberHistory } from './member-history.js';
-import type { MemberSettings } from './settings.js';
+import type { MemberHistory } from '../member-history.js';
+import type { MemberSettings } from '../member-settings.js';
 
 /** The state shared by the components that simulate membership changes. */
 export interface MemberContext {

@@ -1,6 +1,6 @@
 import { EVENT } from '@zkl/zookeeper/testing';
 import { showZxid, type WorldChecker, type WorldView } from '../checker.js';
-import type { ConnectionRecord, ZooKeeperSessionRecord } from '../zookeeper/records.js';
+import type { ConnectionRecord, ZooKeeperSessionRecord } from '../zookeeper-records.js';
 import { isPersistent, triggers, WatchSet, type Watch } from '../zookeeper/watch-set.js';
 
 /** How far the events of a ZooKeeper watch have been checked against the committed log. */

@@ -1,7 +1,7 @@
 import { UNITS_PER_MS } from '@zkl/testing/virtual-time';
 import type { WorldServer } from '../server.js';
 import { addressOf } from '../shared-options.js';
-import type { Placement } from './member-options.js';
+import type { Placement } from '../member-options.js';
 import type { MemberContext } from './context.js';
 
 /** A leader appends a new voter set at most one election timeout after its trial block. */

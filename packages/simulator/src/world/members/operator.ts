@@ -3,10 +3,10 @@ import { UNITS_PER_MS } from '@zkl/testing/virtual-time';
 import type { WorldServer } from '../server.js';
 import { addressOf } from '../shared-options.js';
 import { Machines } from './machines.js';
-import { describeList } from './member-lists.js';
+import { describeList } from '../member-lists.js';
 import { Requests } from './requests.js';
 import { RollingReplacement } from './rolling-replacement.js';
-import type { MemberAction } from './settings.js';
+import type { MemberAction } from '../member-settings.js';
 import type { MemberContext } from './context.js';
 
 const POLL_UNITS = 50 * UNITS_PER_MS;

@@ -1,7 +1,7 @@
 import { isZklError, type Client } from '@zkl/client-sdk';
 import type { ServerId } from '@zkl/consensus';
 import type { WorldServer } from '../server.js';
-import { describeList } from './member-lists.js';
+import { describeList } from '../member-lists.js';
 import type { MemberContext } from './context.js';
 
 /** Makes the operator's calls, one at a time, and checks what their results promise. */

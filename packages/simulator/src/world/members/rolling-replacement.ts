@@ -2,8 +2,8 @@ import { UNITS_PER_MS } from '@zkl/testing/virtual-time';
 import type { WorldServer } from '../server.js';
 import type { MemberContext } from './context.js';
 import type { Machines } from './machines.js';
-import { describeList } from './member-lists.js';
-import { DEFAULT_GRACE_MS, type RollingSettings } from './settings.js';
+import { describeList } from '../member-lists.js';
+import { DEFAULT_GRACE_MS, type RollingSettings } from '../member-settings.js';
 
 /**
  * Models an autoscaling group, which knows nothing about votes: it starts a server, waits until all

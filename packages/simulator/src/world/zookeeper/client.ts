@@ -5,9 +5,9 @@ import { CLIENTS_FROM, type Party } from '../network.js';
 import type { NetworkNode } from '../server-network.js';
 import { LOCK, lockActor } from './lock-actor.js';
 import { addWatch, create, drawOperation, drawRead, getData, GROUP, ROOT, SYNC, userOf } from './operations.js';
-import type { Operation } from './records.js';
+import type { Operation } from '../zookeeper-records.js';
 import { ZooKeeperSession } from './session.js';
-import type { ZooKeeperSettings } from './settings.js';
+import type { ZooKeeperSettings } from '../zookeeper-settings.js';
 import type { ClientProcess, ZooKeeperContext } from './context.js';
 import { SuspendableProcess } from '../suspendable-process.js';
 

@@ -2,8 +2,8 @@ import type { Random } from '@zkl/testing/virtual-time';
 import type { WorldClientContext } from '../client.js';
 import type { RecordedClient } from '../checker-records.js';
 import type { NetworkNode } from '../server-network.js';
-import type { ZooKeeperChecker } from './records.js';
-import type { ZooKeeperSettings } from './settings.js';
+import type { ZooKeeperChecker } from '../zookeeper-records.js';
+import type { ZooKeeperSettings } from '../zookeeper-settings.js';
 
 /** The parts of the simulation that ZooKeeper clients use, and the events that they report. */
 export interface ZooKeeperContext extends WorldClientContext {

@@ -3,9 +3,9 @@ import { OPEN_ACL, PERMISSION_ALL, PERMISSION_READ, type Acl, type Stat, type Zx
 import { CREATE_FLAGS, ERROR, requests, type RawRequest } from '@zkl/zookeeper/testing';
 import { textOf } from '../../shared/committed-log.js';
 import type { Seen } from '../checker-records.js';
-import type { Operation } from './records.js';
+import type { Operation, WatchKind } from '../zookeeper-records.js';
 import type { ClientProcess } from './context.js';
-import type { Watch, WatchKind } from './watch-set.js';
+import type { Watch } from './watch-set.js';
 
 export const ROOT = '/zk';
 /** The parent of ephemeral znodes. */

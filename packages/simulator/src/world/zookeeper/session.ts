@@ -21,7 +21,7 @@ import {
   type RequestRecord,
   type Response,
   type ZooKeeperSessionRecord,
-} from './records.js';
+} from '../zookeeper-records.js';
 import type { ClientProcess } from './context.js';
 import { isPersistent, WatchSet } from './watch-set.js';
 

@@ -1,7 +1,5 @@
 import { ERROR, EVENT, type WatchEvent } from '@zkl/zookeeper/testing';
-
-/** The kinds of ZooKeeper watches, as `setWatches2` lists them. The first three fire only once. */
-export type WatchKind = 'data' | 'exists' | 'child' | 'persistent' | 'recursive';
+import type { WatchKind } from '../zookeeper-records.js';
 
 /** A watch, with the state that its owner keeps for it. */
 export interface Watch<T> {

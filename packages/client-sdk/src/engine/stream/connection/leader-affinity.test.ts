@@ -5,7 +5,7 @@ import { SteadyClock } from '../../../client/session/steady-clock.js';
 import { ZklSession } from '../../../client/session/zkl-session.js';
 import { StreamServer } from '../../../testing/stream-server.js';
 import type { OpenChannel } from '../../../transport/channel/channel.js';
-import { STREAMING } from '../../streaming.js';
+import { STREAMING } from './streaming.js';
 import { ClusterAccess } from '../../cluster-access.js';
 import { resolveOptions } from '../../shared/resolve-options.js';
 

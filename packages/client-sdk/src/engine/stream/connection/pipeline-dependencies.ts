@@ -1,4 +1,4 @@
-import type { Streaming } from '../../streaming.js';
+import type { Streaming } from './streaming.js';
 import type { AttachWelcome, ErrorDetail, WatchBatch } from '@zkl/protocol/lean';
 import type { Reply } from '@zkl/wire';
 import type { Failure } from '../../../transport/errors/call-failure.js';

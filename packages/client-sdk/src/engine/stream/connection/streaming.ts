@@ -1,9 +1,9 @@
-import { ClientStreams } from './client-streams.js';
-import { ConnectionPair } from './cluster/connection-pair.js';
-import { attach } from './stream/connection/attach-stream.js';
-import { exchangeOverStream } from './stream/connection/exchange-over-stream.js';
-import { SharedWindow } from './stream/shared-window.js';
-import { WatchProgress } from './stream/watches/watch-progress.js';
+import { ClientStreams } from '../../client-streams.js';
+import { ConnectionPair } from '../../cluster/connection-pair.js';
+import { attach } from './attach-stream.js';
+import { exchangeOverStream } from './exchange-over-stream.js';
+import { SharedWindow } from '../shared-window.js';
+import { WatchProgress } from '../watches/watch-progress.js';
 
 /**
  * The parts that only a client with sockets of its own needs. Its entry passes them in, so that

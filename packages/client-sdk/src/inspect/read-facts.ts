@@ -1,12 +1,12 @@
 import { InspectService, type CheckDataResponse, type OverviewResponse } from '@zkl/protocol/lean-inspect';
-import type { CallOptions } from '../../base/api/call-options.js';
-import { isZklError } from '../../base/api/zkl-error.js';
-import type { Client } from '../../client/api/client.js';
-import type { Caller } from '../../engine/caller.js';
-import type { Overview } from '../overview-types.js';
-import { toOverview } from '../overview.js';
-import type { DataFacts, ServerReport } from './facts.js';
-import { lostLeadershipsOf } from './lost-leaderships.js';
+import type { CallOptions } from '../base/api/call-options.js';
+import { isZklError } from '../base/api/zkl-error.js';
+import type { Client } from '../client/api/client.js';
+import type { Caller } from '../engine/caller.js';
+import type { Overview } from './overview-types.js';
+import { toOverview } from './overview.js';
+import type { DataFacts, ServerReport } from './facts/facts.js';
+import { lostLeadershipsOf } from './facts/lost-leaderships.js';
 
 const { overview, checkData } = InspectService.method;
 

@@ -1,6 +1,8 @@
 import type { RawRequest, RawResponse, WatchEvent } from '@zkl/zookeeper/testing';
-import type { Effect, SessionRecord, Seen } from '../checker-records.js';
-import type { WatchKind } from './watch-set.js';
+import type { Effect, SessionRecord, Seen } from './checker-records.js';
+
+/** The kinds of ZooKeeper watches, as `setWatches2` lists them. The first three fire only once. */
+export type WatchKind = 'data' | 'exists' | 'child' | 'persistent' | 'recursive';
 
 /** A ZooKeeper request, and what the checkers must know about it. */
 export interface Operation<T = unknown> {

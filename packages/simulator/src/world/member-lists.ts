@@ -1,7 +1,7 @@
 import { endOf, type Block, type LogWrite, type Member, type MemberList, type ServerId } from '@zkl/consensus';
-import { keyOf } from '../../shared/zxid-key.js';
-import type { WorldServer } from '../server.js';
-import { addressOf } from '../shared-options.js';
+import { keyOf } from '../shared/zxid-key.js';
+import type { WorldServer } from './server.js';
+import { addressOf } from './shared-options.js';
 
 /**
  * Tracks the member lists of a run: the committed ones, and those that may still be committed. It

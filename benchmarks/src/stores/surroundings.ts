@@ -1,0 +1,12 @@
+import type { Cleanup } from '../cleanup.js';
+import type { Say } from '../compare/peers/packages.js';
+
+/** What stores and contestants are made with. */
+export interface Surroundings {
+  /** Everything that is started ends with it, the last first. */
+  readonly cleanup: Cleanup;
+  /** For data, on the disk that is measured. */
+  readonly folder: string;
+  readonly say: Say;
+  readonly mayInstall: boolean;
+}
