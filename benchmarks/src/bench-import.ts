@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { SERVER_NODE_FLAGS } from '@zkl/server/internal/command-line';
-import * as files from '../../packages/zookeeper/src/testing/test-files.js';
+import * as files from '../../packages/zookeeper/src/testing/test-snapshots-and-logs.js';
 import { buildProgram } from '../../tests/build/build-program.js';
 import { freePort } from '../../tests/support/ports.js';
 

@@ -1,7 +1,7 @@
 import { createClient } from '@zkl/client-sdk';
 import type { Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
-import { NAMES_MAX } from '../../packages/console/src/page/tree/name-range.js';
+import { NAMES_MAX } from '../../packages/console/src/page/tree/child-name-range.js';
 import { POLICY, startGuarded, tokenOf } from '../auth/support.js';
 import { Cleanup } from '../support/cleanup.js';
 import { expectAccessible, expectNoOverflow, hasChromium, screenshot, signIn, useChromium } from './harness.js';

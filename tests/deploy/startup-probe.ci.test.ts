@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
-import { endBootstrap } from '../../packages/cli/src/kubernetes/end-bootstrap.js';
+import { endBootstrap } from '../../packages/cli/src/kubernetes/record-bootstrap-done.js';
 import { apiOfPod } from '../../packages/cli/src/kubernetes/kubernetes-api.js';
 import { Cleanup } from '../support/cleanup.js';
 import { startApiStandIn, type ApiStandIn } from './api-stand-in.js';

@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs';
 import { join, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import { collectPages, pathOnSite } from '../../tools/site/pages.js';
+import { collectPages, pathOnSite } from '../../tools/site/collect-pages.js';
 import { readSidebar, type SidebarItem } from '../../tools/site/sidebar.js';
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));

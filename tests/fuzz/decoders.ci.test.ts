@@ -15,11 +15,11 @@ const EXEMPT: Readonly<Record<string, string>> = {
   'packages/server/src/bin/inspect-command.ts': 'reads what it has made itself, to print it',
   'packages/server/src/bin/config-command.ts': 'reads what it has made itself, to print it',
   'packages/server/src/base/logging/pretty-stream.ts': "reads the lines of the process's own logger",
-  'packages/server/src/api/rpc/framework-errors.ts':
+  'packages/server/src/api/rpc/add-error-details.ts':
     "reads the body of an error that Connect has made; the endpoints' target goes through it",
   'packages/server/src/api/services/connect-stream.ts': 'decodes the messages that the server has just encoded',
   'packages/server/src/api/services/json-frames.ts': 'decodes the messages that the server has just encoded',
-  'packages/cli/src/local-cluster/process/server-program.ts': 'reads the manifest of an installed package',
+  'packages/cli/src/local-cluster/process/find-server-program.ts': 'reads the manifest of an installed package',
   'packages/cli/src/kubernetes/kubernetes-api.ts':
     "JSON.parse and a zod schema on the API server's response; any failure becomes one error",
   'packages/cli/src/kubernetes/secrets/secrets-api.ts':
@@ -28,7 +28,7 @@ const EXEMPT: Readonly<Record<string, string>> = {
     "JSON.parse and a zod schema, then the server's parser of policies, which has a target",
   'packages/cli/src/kubernetes/pod-address.ts': 'one anchored pattern, which returns undefined for any other text',
   'packages/cli/src/output/format-value.ts': 'shows data; invalid UTF-8 is shown as such, which its test tries',
-  'packages/cli/src/transfer/past-point-options.ts': "passes an option's text to the parser of --until",
+  'packages/cli/src/transfer/point-in-time-options.ts': "passes an option's text to the parser of --until",
   'packages/cli/src/commands/schedules/schedules-commands.ts':
     'one pattern and Date.parse; any other text is a usage error',
   'packages/cli/src/undo/selected-writes.ts': 'one anchored pattern; any other text is a usage error',
@@ -50,7 +50,8 @@ const EXEMPT: Readonly<Record<string, string>> = {
   'packages/client-sdk/src/recipes/group.ts': 'TextDecoder, which takes any bytes',
   'packages/client-sdk/src/recipes/counter.ts':
     'TextDecoder, which takes any bytes; a text that is no number is INVALID_VALUE, which its test tries',
-  'packages/state-machine/src/reads/scan-attributes.ts': 'scans the tree, from a path that the caller has validated',
+  'packages/state-machine/src/reads/scan-znode-attributes.ts':
+    'scans the tree, from a path that the caller has validated',
   'packages/log-store/src/directory/directory-lock.ts':
     'reads the note of the process that holds the lock, for a message; what is no note is left out',
 };

@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import type { Browser, Page } from 'playwright-core';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { ROOT } from '../../tools/lab/bundle.js';
-import { pathOnSite } from '../../tools/site/pages.js';
+import { pathOnSite } from '../../tools/site/collect-pages.js';
 import { findFiles } from '../../tools/testing/tiers.js';
 import { chromiumPath, launchChromium } from '../browser/browser.js';
 import { scrollsSideways, serveFiles } from './support.js';

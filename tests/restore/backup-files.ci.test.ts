@@ -6,7 +6,7 @@ import { text } from 'node:stream/consumers';
 import type { RestoreReport } from '@zkl/server';
 import { verifyBackup } from '@zkl/server/backup';
 import { expect, it } from 'vitest';
-import { recorded } from '../../packages/server/src/testing/test-frames.js';
+import { recorded } from '../../packages/server/src/testing/test-backup-frames.js';
 import { startZkl, zkl } from '../cli/run-zkl.js';
 import { Cleanup } from '../support/cleanup.js';
 import { NODE_ARGS } from '../support/server-process.js';

@@ -18,7 +18,7 @@ import { createClient } from '@zkl/client-sdk';
 import { BackupService, WatchScope, WatchService, ZnodeService, type WatchResponse } from '@zkl/protocol';
 import { connectRawClient, requests } from '@zkl/zookeeper/testing';
 import { afterAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { SHARE_BYTES_MIN, SLICE_BYTES } from '../../packages/server/src/api/port/tls-slices.js';
+import { SHARE_BYTES_MIN, SLICE_BYTES } from '../../packages/server/src/api/port/tls-write-slicing.js';
 import { Cleanup } from '../support/cleanup.js';
 import { startServer } from '../support/cluster.js';
 import { PATIENCE_MS, until } from '../support/until.js';

@@ -10,7 +10,7 @@ import {
   txn,
   writeDataDir,
   zxid,
-} from '../../packages/zookeeper/src/testing/test-files.js';
+} from '../../packages/zookeeper/src/testing/test-snapshots-and-logs.js';
 import { temporaryDirectory, type Cleanup } from '../support/cleanup.js';
 import type { TestServerOptions } from '../support/cluster.js';
 

@@ -7,7 +7,7 @@ import { compareZxids, LEVEL_OF_ZOOKEEPER } from '@zkl/wire';
 import { CREATE_FLAGS, requests } from '@zkl/zookeeper/testing';
 import { describe, expect, it } from 'vitest';
 import { sessionPassword } from '../../packages/zookeeper/src/import/ephemeral-owner.js';
-import { encodeLog, numbered, txn, zxid } from '../../packages/zookeeper/src/testing/test-files.js';
+import { encodeLog, numbered, txn, zxid } from '../../packages/zookeeper/src/testing/test-snapshots-and-logs.js';
 import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import { endOf, zklServer } from '../support/server-process.js';
 import { NEVER_MS } from '../support/until.js';

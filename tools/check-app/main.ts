@@ -26,9 +26,17 @@ import {
 import { publishAll } from '../release/publish.js';
 import { runProgram } from '../run-program.js';
 import { checkSize } from './check-size.js';
-import { ADD_COMMANDS, installTools, Project, type Manager } from './project.js';
+import { ADD_COMMANDS, installTools, Project, type Manager } from './scratch-project.js';
 import { startRegistry, type Registry } from './registry.js';
-import { checkThoroughly, compile, install, loadEntries, step, useCommands, useLibraries } from './steps.js';
+import {
+  checkThoroughly,
+  compile,
+  install,
+  loadEntries,
+  step,
+  useCommands,
+  useLibraries,
+} from './installation-checks.js';
 
 const CLIENT = '@zkl/client-sdk';
 const NODE_TYPES = '@types/node@20';

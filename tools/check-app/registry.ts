@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { freePort } from '../../tests/support/ports.js';
 import { runProgramSync } from '../run-program.js';
-import { VERDACCIO } from './project.js';
+import { VERDACCIO } from './scratch-project.js';
 
 const STARTS_WITHIN_MS = 120_000;
 

@@ -3,7 +3,7 @@ import { setTimeout } from 'node:timers/promises';
 import { spawn } from 'cross-spawn';
 import { killProcessTree } from '../../packages/cli/src/child-process/kill-process-tree.js';
 import { freePort } from '../../tests/support/ports.js';
-import type { Project } from './project.js';
+import type { Project } from './scratch-project.js';
 
 const SERVES_WITHIN_MS = 120_000;
 const STOPS_WITHIN_MS = 15_000;

@@ -14,7 +14,7 @@ import { Coverage, versionOf } from './coverage.js';
 import { mutate, type Mutant } from './mutants.js';
 import { findImporters, relatedFiles } from './related-tests.js';
 import { formatReport, type Result } from './report.js';
-import { ALL_LINES, changedLines, isBelow, isMutable, overlaps, type Lines } from './scope.js';
+import { ALL_LINES, changedLines, isBelow, isMutable, overlaps, type Lines } from './select-lines.js';
 import { load, save } from './result-store.js';
 import { chooseTests, tryMutant, type Candidate, type Verdict } from './mutant-trial.js';
 import type * as Pool from './worker-pool.js';

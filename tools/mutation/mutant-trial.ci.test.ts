@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Job } from './messages.js';
+import type { Job } from './worker-messages.js';
 import type { Outcome } from './test-worker.js';
 import { chooseTests, tryMutant, type Candidate, type Verdict } from './mutant-trial.js';
 

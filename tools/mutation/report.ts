@@ -1,6 +1,6 @@
 /** Prints the results of a run. */
 import type { Mutant } from './mutants.js';
-import { isBelow } from './scope.js';
+import { isBelow } from './select-lines.js';
 
 export interface Result {
   isKilled: boolean;

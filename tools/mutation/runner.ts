@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { getFn, startTests, type File, type Test } from '@vitest/runner';
 import { TestRunner } from 'vitest';
-import type { Job, Report, Request } from './messages.js';
+import type { Job, Report, Request } from './worker-messages.js';
 
 /**
  * How often a test may read its mutant's switch. This ends most endless loops without the cost of a

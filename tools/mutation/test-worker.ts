@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { createInterface, type Interface } from 'node:readline';
 import type { Plugin } from 'vitest/config';
 import { createVitest, type Vitest } from 'vitest/node';
-import { BUNDLED_FILES } from '../testing/bundle.js';
+import { BUNDLED_FILES } from '../testing/bundle-packages.js';
 import { seededFastCheck } from '../testing/first-seed.js';
 import { PLATFORM_TAGS } from '../testing/tiers.js';
-import type { Job, Report, Request } from './messages.js';
+import type { Job, Report, Request } from './worker-messages.js';
 import { processClock } from './process-clock.js';
 
 export interface PassedTest {

@@ -1,5 +1,5 @@
 import type { Plugin } from 'vitest/config';
-import { bundledPackages, type Rewrite } from '../testing/bundle.js';
+import { bundledPackages, type Rewrite } from '../testing/bundle-packages.js';
 import { projectOf } from '../testing/tiers.js';
 import { TestWorker } from './test-worker.js';
 import type { Worker } from './mutant-trial.js';

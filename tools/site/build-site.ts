@@ -7,7 +7,7 @@ import { installOnDemand } from '../install-on-demand.js';
 import { buildPage } from '../lab/build-page.js';
 import { ROOT } from '../lab/bundle.js';
 import { findDeadLinks } from './dead-links.js';
-import { collectPages } from './pages.js';
+import { collectPages } from './collect-pages.js';
 
 /** An npm project of its own, so that `npm ci` in the repository does not install its packages. */
 const PROJECT = join(ROOT, 'tools/site/vitepress');

@@ -4,10 +4,10 @@ import { importsAgainstLayers } from './directory-layers.js';
 import { brokenLinks } from './doc-links.js';
 import { directoryCycleFindings } from './directory-cycles.js';
 import { dependenciesOutsideLayers, escapingImports, undeclaredImports } from './import-rules.js';
-import { missingOptionalDependencies, resolvedAddresses, type Lock } from './lock-rules.js';
+import { missingOptionalDependencies, resolvedAddresses, type Lock } from './lockfile-rules.js';
 import { findWorkspaces, readRepository, type Finding } from './repository.js';
 import { textRules } from './text-rules.js';
-import { wideLines } from './wrapping.js';
+import { wideLines } from './line-width-rule.js';
 
 const files = readRepository(process.cwd());
 const workspaces = findWorkspaces(files);

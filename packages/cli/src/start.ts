@@ -8,7 +8,7 @@ import { openProcessCluster, startProcessCluster } from './local-cluster/start-p
 import { consoleHint } from './commands/cluster/console-command.js';
 import { Connection } from './framework/context.js';
 import { rowOf } from './commands/cluster/cluster-commands.js';
-import { aborted } from './framework/own-session.js';
+import { aborted } from './framework/command-session.js';
 import { openShell } from './main.js';
 import { formatCluster } from './output/cluster-table.js';
 import { EXIT_OK, explainError, formatExplanation, UsageError } from './output/explain-error.js';

@@ -81,7 +81,7 @@ export type {
   ServerStatus,
   ServerStatusReport,
 } from './base/api/cluster-results.js';
-export type { GetOptions, HistoryOptions, ZnodeHistory, ZnodeVersion } from './base/api/history.js';
+export type { GetOptions, HistoryOptions, ZnodeHistory, ZnodeVersion } from './base/api/znode-history.js';
 export type {
   Child,
   ChildrenPage,

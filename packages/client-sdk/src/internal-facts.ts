@@ -5,8 +5,8 @@
  * Only `@zkl/cli` and `@zkl/console` may import it. They require the exact version of the client,
  * so even a patch release may change it.
  */
-export { clockFindings } from './inspect/clock-notes.js';
-export type { DataFacts, ServerReport } from './inspect/facts/facts.js';
+export { clockFindings } from './inspect/clock-skew-notes.js';
+export type { DataFacts, ServerReport } from './inspect/facts/diagnosis-types.js';
 export { readDataFacts, readOverview, REQUEST_FAILED, type FullOverview } from './inspect/read-facts.js';
 export { THRESHOLDS } from './inspect/facts/thresholds.js';
 export { servingFindings } from './inspect/overview.js';

@@ -40,5 +40,5 @@ export { clientVariable } from './environment.js';
 export { findHeldLock } from './inspect/find-held-lock.js';
 // `internal.ts` has these too. With them here, a command loads one entry instead of two.
 export { redactText } from './base/redaction/error-text.js';
-export { hasEnded } from './engine/work/work.js';
+export { hasEnded } from './engine/work/run-user-function.js';
 export { parseEndpoints } from './environment.js';

@@ -13,7 +13,7 @@ afterEach(() => {
 
 it('loads the clock and withLock where getBuiltinModule throws, as in an edge route', async () => {
   vi.spyOn(process, 'getBuiltinModule').mockImplementation(refuse);
-  const { SteadyClock } = await import('./client/session/steady-clock.js');
+  const { SteadyClock } = await import('./client/session/sleep-aware-clock.js');
   const { drainOf } = await import('./recipes/internal/internals-of.js');
   expect(new SteadyClock().nowMs()).toBeGreaterThan(0);
   expect(await drainOf({}).run({ name: 'A function' }, () => Promise.resolve('ran'))).toBe('ran');
@@ -21,7 +21,7 @@ it('loads the clock and withLock where getBuiltinModule throws, as in an edge ro
 
 it('creates a client and a clock without the host name and the uptime, as in Deno', async () => {
   vi.spyOn(process.getBuiltinModule('node:os'), 'uptime').mockImplementation(refuse);
-  const { SteadyClock } = await import('./client/session/steady-clock.js');
+  const { SteadyClock } = await import('./client/session/sleep-aware-clock.js');
   const { createClient } = await import('./index.js');
   expect(new SteadyClock().nowMs()).toBeGreaterThan(0);
   await expect(createClient({ endpoints: ['127.0.0.1:1'], connect: refuse }).close()).resolves.toBeUndefined();

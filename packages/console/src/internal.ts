@@ -7,8 +7,8 @@
  */
 export { majorityOf, witnessOfLeader } from './status/quorum.js';
 export { noBreakSpaceHint, yamlReason } from './syntax-hints.js';
-export { conflictNote } from './texts/conflict-note.js';
-export { isDisconnected } from './texts/is-disconnected.js';
+export { conflictNote } from './texts/lock-conflict-note.js';
+export { isDisconnected } from './texts/is-session-disconnected.js';
 export {
   describeInstances,
   describeRun,

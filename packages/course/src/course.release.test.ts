@@ -2,11 +2,11 @@ import { describe, expect, it } from 'vitest';
 import { demonstrationOf, MISTAKES } from '../../lab/src/texts/bug-descriptions.js';
 import { runSeed } from '../../simulator/src/core-entry.js';
 import { referenceOf } from './sample-answers.js';
-import { GraderBundle } from './check.js';
+import { GraderBundle } from './grader-bundle.js';
 import { EXERCISES } from './exercises.js';
 import { WITNESSES } from './graders/checker.js';
-import { gradeLink } from './graders/lab-link.js';
-import type { Solution } from './solution.js';
+import { gradeLink } from './graders/grade-lab-link.js';
+import type { Solution } from './student-solution.js';
 import { codeToBreak } from './work-directory.js';
 
 async function failureOf(solution: Solution, from: string, to: string, options = {}): Promise<string | undefined> {

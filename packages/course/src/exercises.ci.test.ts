@@ -1,7 +1,7 @@
 /** Fails when a change to zkl's sources breaks a cut, an adapter or a scene. */
 import { beforeAll, expect, it } from 'vitest';
 import { referenceOf } from './sample-answers.js';
-import { GraderBundle } from './check.js';
+import { GraderBundle } from './grader-bundle.js';
 import { applyCut } from './source-cuts.js';
 import { EXERCISES } from './exercises.js';
 

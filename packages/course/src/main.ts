@@ -2,11 +2,11 @@
 import { existsSync } from 'node:fs';
 import { Command, InvalidArgumentError } from 'commander';
 import { CLUSTER_SIZE_MAX } from '../../cli/src/local-cluster/cluster-size.js';
-import { GraderBundle, type Verdict } from './check.js';
+import { GraderBundle, type Verdict } from './grader-bundle.js';
 import { CUTS } from './source-cuts.js';
 import { EXERCISES, pageOf, type Exercise } from './exercises.js';
 import { runStudentCluster } from './run-student-cluster.js';
-import { BadSolution, type Solution } from './solution.js';
+import { BadSolution, type Solution } from './student-solution.js';
 import { codeToBreak, WorkDirectory } from './work-directory.js';
 
 const COMMAND = 'npm run course --';

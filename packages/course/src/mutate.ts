@@ -4,7 +4,7 @@
  */
 import { mutate } from '../../../tools/mutation/mutants.js';
 import { referenceOf } from './sample-answers.js';
-import { GraderBundle } from './check.js';
+import { GraderBundle } from './grader-bundle.js';
 import { EXERCISES } from './exercises.js';
 
 const STILL_NOT_ZERO = 'the switch turns only a non-zero order into false, which is not 0 either';

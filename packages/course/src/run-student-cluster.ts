@@ -4,7 +4,7 @@ import { build } from 'esbuild';
 import { join, resolve } from 'node:path';
 import type * as Demo from '../../cli/src/demo/run-demo.js';
 import { EXERCISES } from './exercises.js';
-import type { Solution } from './solution.js';
+import type { Solution } from './student-solution.js';
 import { buildWith } from './splice-student-code.js';
 import type { WorkDirectory } from './work-directory.js';
 

@@ -1,7 +1,7 @@
 /** To add an answer, append it to its file in `testdata`. */
 import { describe, expect, it } from 'vitest';
 import { answersTo, referenceOf } from './sample-answers.js';
-import { GraderBundle } from './check.js';
+import { GraderBundle } from './grader-bundle.js';
 import { EXERCISES, starterOf } from './exercises.js';
 
 const EXPLANATION = /\nGiven: .+\nRight: .+\nYours: .+\nWhy: .+/;

@@ -12,7 +12,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { starterOf, type Exercise } from './exercises.js';
-import type { Solution } from './solution.js';
+import type { Solution } from './student-solution.js';
 
 export interface Answer extends Solution {
   readonly name: string;

@@ -8,7 +8,7 @@ import { basename, join } from 'node:path';
 import { noAssertions, ROOT } from '../../../tools/lab/bundle.js';
 import { plant } from '../../../tools/planted/plant.mjs';
 import { applyCut, CUTS } from './source-cuts.js';
-import { BadSolution, placeOf, pointAt, type Solution } from './solution.js';
+import { BadSolution, placeOf, pointAt, type Solution } from './student-solution.js';
 import { inspectCode, limitLoops } from './student-code.js';
 
 /** A simulation has limited loops and the switches of the planted bugs. A server has neither. */

@@ -2,7 +2,7 @@
 import type { ESTree } from 'rolldown/utils';
 import { parseSync, Visitor } from 'rolldown/utils';
 import { starterOf } from './exercises.js';
-import { BadSolution, pointAt, type Solution } from './solution.js';
+import { BadSolution, pointAt, type Solution } from './student-solution.js';
 
 /** The longest loop that a grader needs goes over the bytes of a log file of 8 KiB. */
 const ITERATIONS_MAX = 100_000;
@@ -67,7 +67,7 @@ export function inspectCode(solution: Solution): void {
 }
 
 function exportsOf(code: string): string[] {
-  const entries = parseSync('solution.ts', code).module.staticExports.flatMap((each) => each.entries);
+  const entries = parseSync('student-solution.ts', code).module.staticExports.flatMap((each) => each.entries);
   return entries.filter(({ isType }) => !isType).flatMap(({ exportName }) => exportName.name ?? []);
 }
 
@@ -95,7 +95,7 @@ export function limitLoops(code: string): string {
     ForOfStatement: limit,
     ForStatement: limit,
     WhileStatement: limit,
-  }).visit(parseSync('solution.ts', code).program);
+  }).visit(parseSync('student-solution.ts', code).program);
   return insertions
     .sort(([a], [b]) => a - b)
     .reduceRight((text, [offset, inserted]) => text.slice(0, offset) + inserted + text.slice(offset), code);

@@ -7,7 +7,7 @@ import { buildPage } from '../../../tools/lab/build-page.js';
 import { ROOT } from '../../../tools/lab/bundle.js';
 import { CUTS } from './source-cuts.js';
 import { starterOf, type Exercise } from './exercises.js';
-import type { Solution } from './solution.js';
+import type { Solution } from './student-solution.js';
 import { buildWith } from './splice-student-code.js';
 
 const LAST_CHECK = '.last-check';

@@ -10,7 +10,7 @@ import { describe, expect, it } from 'vitest';
 import { SECTOR_BYTES } from './base/format.js';
 import type { CrashFate } from './disk/memory-file.js';
 import { check, type CrashPoint, type Step, trace } from './testing/test-crash.js';
-import { Tally } from './testing/test-tally.js';
+import { Tally } from './testing/crash-outcome-tally.js';
 
 /**
  * Returns a scenario with every kind of step: appends, a truncation, a segment rollover, saved and

@@ -4,7 +4,7 @@ import { sample } from '@zkl/dev-tools/sample';
 import { describe, expect, it } from 'vitest';
 import { HARD_STATE_FILE, sequenceOf, SEGMENT_HEADER_BYTES, snapshotZxidOf } from './base/format.js';
 import { MemoryDisk } from './disk/memory-disk.js';
-import { Tally } from './testing/test-tally.js';
+import { Tally } from './testing/crash-outcome-tally.js';
 import { type Contents, fillDirectory, DIRECTORY, openAndRead } from './testing/test-store.js';
 
 /** An odd stride still flips each of the eight bits. */

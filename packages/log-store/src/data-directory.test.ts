@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { segmentName, snapshotName } from './base/format.js';
 import { openDataFolder, readServerId, refuseUnfinishedRestore } from './data-directory.js';
-import { failOnce, replace, systemError } from './testing/test-system.js';
+import { failOnce, replace, systemError } from './testing/stub-node-builtins.js';
 
 let root: string;
 let directory: string;

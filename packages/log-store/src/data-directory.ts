@@ -27,7 +27,7 @@ import {
 import { nodeDisk } from './disk/node-disk.js';
 import { nudgeThreadPool } from './disk/nudge-thread-pool.js';
 import type { FileLogStoreOptions } from './options.js';
-import { endSteps } from './directory/swap-data.js';
+import { endSteps } from './directory/swap-in-restored-data.js';
 
 /** The cluster and server that a data directory must belong to, and the options of its store. */
 export interface DataFolderOptions extends FolderIdentity, Omit<FileLogStoreOptions, 'folder' | 'disk' | 'release'> {

@@ -21,4 +21,4 @@ export type { LogPosition } from './log/segment-file.js';
 export { lockFolder, type FolderLock } from './directory/directory-lock.js';
 export { moveDataAside } from './move-data-aside.js';
 export { isDataFolder, RestoreTarget, type RestoredData } from './restore-target.js';
-export { readStoppedFolder, type StoppedFolder } from './directory/stopped-directory.js';
+export { readStoppedFolder, type StoppedFolder } from './directory/read-offline-data.js';

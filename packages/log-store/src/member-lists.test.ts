@@ -11,7 +11,7 @@ import { inspectFolder } from './inspect.js';
 import { MemoryDisk } from './disk/memory-disk.js';
 import { recordOf } from './log/record.js';
 import { RestoreTarget } from './restore-target.js';
-import { readStoppedFolder } from './directory/stopped-directory.js';
+import { readStoppedFolder } from './directory/read-offline-data.js';
 import { DIRECTORY, storeOn } from './testing/test-store.js';
 
 const IDENTITY = { clusterId: 'orders', serverId: 1 };

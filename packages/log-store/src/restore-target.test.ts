@@ -10,7 +10,7 @@ import { writeIdentity } from './directory/identity.js';
 import { nodeDisk } from './disk/node-disk.js';
 import { RestoreTarget, type RestoredData } from './restore-target.js';
 import { readSnapshot } from './testing/test-store.js';
-import { replace } from './testing/test-system.js';
+import { replace } from './testing/stub-node-builtins.js';
 
 const SELF = { clusterId: 'orders', serverId: 1 };
 let directory: string;

@@ -17,8 +17,8 @@ import { readHardState } from './directory/hard-state-file.js';
 import { type FolderIdentity, refuseInvalidIdentity, writeIdentity } from './directory/identity.js';
 import { nodeDisk } from './disk/node-disk.js';
 import { movedCopiesOf } from './move-data-aside.js';
-import { readableIdentity, readStoppedFolder } from './directory/stopped-directory.js';
-import { swapData, rollBackInterruptedSwap } from './directory/swap-data.js';
+import { readableIdentity, readStoppedFolder } from './directory/read-offline-data.js';
+import { swapData, rollBackInterruptedSwap } from './directory/swap-in-restored-data.js';
 
 /** The names of subdirectories that hold this directory's earlier data. */
 const EARLIER_DATA = /^(?:before-restore|set-aside)-\d+$/;

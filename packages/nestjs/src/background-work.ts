@@ -2,11 +2,11 @@ import type { OnApplicationBootstrap, OnModuleDestroy } from '@nestjs/common';
 import type { DiscoveryService } from '@nestjs/core';
 import { schedule, type Client, type ScheduledJob } from '@zkl/client-sdk';
 import { diagnosticsOf, Drain, drainOf, Work } from '@zkl/client-sdk/internal';
-import { findJobs, type Job } from './jobs.js';
+import { findJobs, type Job } from './find-scheduled-jobs.js';
 import { Leaderships } from './leaderships.js';
 import { whenDestroyed, type Lifecycle } from './lifecycle.js';
-import { Providers, type Decorated } from './providers.js';
-import { reportUnfinishedStart } from './unfinished-start.js';
+import { Providers, type Decorated } from './provider-discovery.js';
+import { reportUnfinishedStart } from './stalled-startup-warning.js';
 import { LEADERSHIP } from './while-leading.js';
 
 /**

@@ -1,5 +1,5 @@
 export type { ScheduledRun } from '@zkl/client-sdk';
-export { InjectClient, ZKL_CLIENT } from './client.js';
+export { InjectClient, ZKL_CLIENT } from './client-injection.js';
 export { ClusterHealth, type ClusterHealthResult } from './health.js';
 export { currentLock } from './locked-calls.js';
 export { Locked } from './locked.js';

@@ -5,7 +5,7 @@
  */
 import { Logger, Module, type OnApplicationBootstrap, type OnModuleDestroy } from '@nestjs/common';
 import { ModulesContainer } from '@nestjs/core';
-import type { Wrapper } from './providers.js';
+import type { Wrapper } from './provider-discovery.js';
 
 /** Work that runs only while the whole application does. */
 interface Service {

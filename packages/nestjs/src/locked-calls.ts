@@ -14,7 +14,7 @@ import {
 import { joinSignals, onAbort } from '@zkl/client-sdk/internal/signals';
 import { withLock, type Held, type WithLockOptions } from '@zkl/client-sdk/recipes/with-lock';
 import { closeIfUnreachable } from './close-if-unreachable.js';
-import { LockWaits } from './lock-waits.js';
+import { LockWaits } from './shutdown-lock-waits.js';
 
 /** A lock that is held. */
 interface Lock {

@@ -1,5 +1,5 @@
 import type { WithLockOptions } from '@zkl/client-sdk/recipes/with-lock';
-import { clientOf, giveOptional } from './client.js';
+import { clientOf, giveOptional } from './client-injection.js';
 import { LockedCalls } from './locked-calls.js';
 import { wrapMethod } from './wrap-method.js';
 import { checkSetupArguments } from '@zkl/client-sdk/internal';

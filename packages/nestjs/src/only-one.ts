@@ -2,7 +2,7 @@ import type { Client } from '@zkl/client-sdk';
 import { checkSetupArguments, drainOf } from '@zkl/client-sdk/internal';
 import { onlyOne, type OnlyOneOptions } from '@zkl/client-sdk/recipes/only-one';
 import { BackgroundWork } from './background-work.js';
-import { clientOf, giveOptional } from './client.js';
+import { clientOf, giveOptional } from './client-injection.js';
 import { ONLY_ONE } from './scheduled.js';
 import { wrapMethod, type AnyMethod } from './wrap-method.js';
 

@@ -7,7 +7,7 @@ import { HttpAdapterHost, NestFactory } from '@nestjs/core';
 import { Schedules, withLock, type Client } from '@zkl/client-sdk';
 import { startTestCluster, type TestCluster } from '@zkl/testing';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import { ZKL_CLIENT } from './client.js';
+import { ZKL_CLIENT } from './client-injection.js';
 import { Locked, OnlyOne, Scheduled, WhileLeading, ZklModule, type ZklModuleOptions } from './index.js';
 
 const RARELY = '0 0 29 2 *';

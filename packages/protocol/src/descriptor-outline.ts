@@ -12,7 +12,14 @@ import type {
   MethodDescriptorProto,
   ServiceDescriptorProto,
 } from '@bufbuild/protobuf/wkt';
-import { LABEL_OPTIONAL, LABEL_REPEATED, LinkedFile, snakeCase, TYPE_ENUM, TYPE_MESSAGE } from './linked-file.js';
+import {
+  LABEL_OPTIONAL,
+  LABEL_REPEATED,
+  LinkedFile,
+  snakeCase,
+  TYPE_ENUM,
+  TYPE_MESSAGE,
+} from './file-descriptor-linker.js';
 
 type ByName<T> = Readonly<Record<string, T>>;
 

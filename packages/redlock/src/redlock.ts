@@ -1,10 +1,10 @@
 import { EventEmitter } from 'node:events';
 import type { Client } from '@zkl/client-sdk';
 import { ExecutionError, ResourceLockedError, type ExecutionResult } from './errors.js';
-import { KeptLock, type RedlockAbortSignal } from './kept-lock.js';
+import { KeptLock, type RedlockAbortSignal } from './auto-extended-lock.js';
 import { Leases, Taken, type FreshLease } from './leases.js';
 import { Lock } from './lock.js';
-import { oneClient } from './one-client.js';
+import { oneClient } from './extract-single-client.js';
 import { DEFAULTS, driftOf, waitMsOf, withSettings, type Settings } from './settings.js';
 import { checkArguments, drainOf, Work } from '@zkl/client-sdk/internal';
 import { emitGuarded } from './emit-guarded.js';

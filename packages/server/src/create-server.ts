@@ -2,14 +2,14 @@ import { telemetryProblem, type Telemetry } from '@zkl/wire';
 import { ServerError } from './base/errors/server-error.js';
 import { createProcessLogger, silentLogger, type Logger } from './base/logging/logger.js';
 import { ChildServer } from './embedded/child-server.js';
-import { monitorHost } from './embedded/host-monitor.js';
+import { monitorHost } from './embedded/event-loop-monitor.js';
 import { explainToWorker } from './embedded/worker-conflict-hint.js';
 import { LocalServer } from './lifecycle/local-server.js';
 import type { OrHostname, ServerOptionsInput } from './options/define-options.js';
 import { resolveOptions } from './options/resolve-options.js';
 import { ZklServer } from './zkl-server.js';
 import { adaptLogger, type ApplicationLogger } from './base/logging/application-logger.js';
-import { checkSetupArguments } from './base/setup-arguments.js';
+import { checkSetupArguments } from './base/reject-misplaced-arguments.js';
 
 /** Options of `createServer`. docs/reference/options.md lists them. */
 export interface CreateServerOptions extends ServerOptionsInput {

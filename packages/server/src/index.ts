@@ -13,7 +13,13 @@ export {
 export type { ServerOptionsInput } from './options/define-options.js';
 export { describeOptions, type OptionDescription } from './options/describe-options.js';
 export { loadOptions, type LoadedOptions, type OptionSources } from './options/load-options.js';
-export { formatAddress, parseAddress, parseMembers, type MemberAddress, type Members } from './options/members.js';
+export {
+  formatAddress,
+  parseAddress,
+  parseMembers,
+  type MemberAddress,
+  type Members,
+} from './options/parse-member-addresses.js';
 export { OptionError, type OptionProblem } from './options/option-error.js';
 export { resolveOptions, type ServerOptions } from './options/resolve-options.js';
 export { LeaveError } from './replica/leave-cluster.js';

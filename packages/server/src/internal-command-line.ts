@@ -15,5 +15,5 @@ export {
   mayBePowerShell,
   rewriteCommandHint,
   rewriteScriptHint,
-} from './base/command-line/command-hints.js';
+} from './base/command-line/rewrite-command-hints.js';
 export { clockProblem, parseZxidOrTime, readZxid, readZxidMoment } from './base/command-line/parse-zxid-or-time.js';

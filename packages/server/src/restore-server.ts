@@ -10,7 +10,7 @@ import { resolveOptions, type ServerOptions } from './options/resolve-options.js
 import { zxidToBigint } from './base/zxid-codec.js';
 import { bootstrapRestoredData } from './backup/restore/bootstrap-restored-data.js';
 import { findSource, type FoundSource } from './backup/restore/find-source.js';
-import { OldServers } from './backup/restore/old-servers.js';
+import { OldServers } from './backup/restore/probe-old-servers.js';
 import { parseUntil } from './backup/parse-restore-point.js';
 import {
   checkMembership,
@@ -21,13 +21,13 @@ import {
   restoreError,
   warningsOf,
 } from './backup/restore/restore-checks.js';
-import { knownEpochOf } from './backup/restore/known-epoch.js';
+import { knownEpochOf } from './backup/restore/parse-known-epoch.js';
 import { restoreEpoch } from './backup/restore/restore-epoch.js';
 import type { RestoreReport, RestoreRequest } from './backup/restore/restore-types.js';
-import type { Source } from './backup/restore/source.js';
+import type { Source } from './backup/restore/source-state.js';
 import { readZooKeeperSource, type ImportRequest } from './backup/restore/zookeeper-source.js';
 import { requireNode } from './base/process/require-nodejs.js';
-import { checkSetupArguments } from './base/setup-arguments.js';
+import { checkSetupArguments } from './base/reject-misplaced-arguments.js';
 
 /** What to restore, and the options that the server will start with. */
 export interface RestoreServerOptions extends CreateServerOptions, RestoreRequest {}

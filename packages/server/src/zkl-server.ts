@@ -6,11 +6,11 @@ import type { ServerError } from './base/errors/server-error.js';
 import { EmbeddedClients, type EmbeddedClientOptions } from './embedded/embedded-clients.js';
 import type { ServerBackend } from './embedded/server-backend.js';
 import { LocalServer } from './lifecycle/local-server.js';
-import type { MemberAddress } from './options/members.js';
+import type { MemberAddress } from './options/parse-member-addresses.js';
 import type { ServerOptions } from './options/resolve-options.js';
 import type { ResyncOptions } from './replica/resync.js';
 import type { ServerDependencies } from './compose/server-dependencies.js';
-import { checkSetupArguments } from './base/setup-arguments.js';
+import { checkSetupArguments } from './base/reject-misplaced-arguments.js';
 
 /** Options of `ZklServer.stop`. */
 export interface StopOptions {

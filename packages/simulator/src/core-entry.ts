@@ -14,7 +14,7 @@ export { UNITS_PER_MS } from '@zkl/testing/virtual-time';
 export type { Link } from './shared/faults.js';
 export { LAB_URL, stormFragment } from './shared/lab-link.js';
 export { switchPlantedBugs } from './shared/planted-switches.js';
-export { runEventsAtOnce, type Events } from './shared/run-events.js';
+export { runEventsAtOnce, type Events } from './shared/drive-event-loop.js';
 export { Violation } from './shared/violation.js';
 export { MILD_NETWORK, type NetworkObserver } from './shared/virtual-network.js';
 export { keyOf } from './shared/zxid-key.js';

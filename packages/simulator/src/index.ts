@@ -60,5 +60,5 @@ export { PLANTED_BUGS } from './core/planted-bugs.js';
 export type { PlantedBug } from './shared/planted-bug.js';
 export { PLANTED_NODE_BUGS } from './node/planted-bugs.js';
 export { Random } from '@zkl/testing/virtual-time';
-export { drawWorldBounds, type WorldBounds } from './world/random-limits.js';
+export { drawWorldBounds, type WorldBounds } from './world/random-buffer-limits.js';
 export { Violation } from './shared/violation.js';

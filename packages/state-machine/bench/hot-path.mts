@@ -8,7 +8,7 @@
  * bytes per znode, the longest pauses, and the duration of snapshot steps under load.
  */
 import { encodeCommand, type Command, type WriteId } from '@zkl/wire';
-import { blockOf } from '../src/testing/blocks.js';
+import { blockOf } from '../src/testing/block-feeder.js';
 import { ChangeHistory } from '../src/history/change-history.js';
 import { ZnodeStateMachine } from '../src/znode-state-machine.js';
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { encodeCommand } from '@zkl/wire';
 import { StateMachineFault } from './assert.js';
-import { blockOf, Feeder } from './testing/blocks.js';
+import { blockOf, Feeder } from './testing/block-feeder.js';
 import { ZnodeStateMachine } from './znode-state-machine.js';
 
 const create = encodeCommand({ kind: 'create', path: '/a', data: null, mode: 'persistent' });

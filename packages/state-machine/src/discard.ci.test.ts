@@ -5,9 +5,9 @@ import { Readable } from 'node:stream';
 import { expect, it } from 'vitest';
 import { ChangeHistory } from './history/change-history.js';
 import { COUNT_STEP_NODES } from './reads/count-in-steps.js';
-import { finishRead } from './reads/change-tail.js';
+import { finishRead } from './reads/incremental-read-changes.js';
 import { ColumnStore } from './store/column-store.js';
-import { Feeder } from './testing/blocks.js';
+import { Feeder } from './testing/block-feeder.js';
 import { create } from './testing/shorthands.js';
 import { ZnodeStateMachine } from './znode-state-machine.js';
 

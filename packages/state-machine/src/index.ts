@@ -11,7 +11,7 @@ export {
   REGISTER_PARENT_PATH,
   REGISTER_PATH,
 } from './limits.js';
-export { ChangeTail, finishRead, type ReadSteps } from './reads/change-tail.js';
+export { ChangeTail, finishRead, type ReadSteps } from './reads/incremental-read-changes.js';
 export { OrderingBarriers } from './ordering-barriers.js';
 export type {
   ExpiredNodeAnswer,
@@ -21,7 +21,7 @@ export type {
   RegisterAnswer,
   SessionAnswer,
   SoftQuotaExcess,
-} from './read-answers.js';
+} from './read-result-types.js';
 export type { ClusterRules, RecalledRules } from './writes/cluster-rules.js';
 export { OtherLimitsError, SnapshotDamagedError } from './snapshot/snapshot-format.js';
 export { TreeBuilder, type ImportedLifetime, type ImportedStat } from './tree-builder.js';

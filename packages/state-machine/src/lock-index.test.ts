@@ -1,7 +1,7 @@
 import { SEMAPHORE_ENTRY_DATA } from '@zkl/wire/internal';
 import { describe, expect, it } from 'vitest';
 import { ChangeHistory } from './history/change-history.js';
-import { Feeder } from './testing/blocks.js';
+import { Feeder } from './testing/block-feeder.js';
 import { LockIndex, type LockQuery } from './lock-index.js';
 
 const CURATOR = '_c_0b5f6a3e-1c2d-4e5f-8a9b-0c1d2e3f4a5b-';

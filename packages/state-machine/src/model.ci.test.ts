@@ -21,7 +21,7 @@ import { endOfWrite, type CommittedBlock } from './committed-block.js';
 import { ChangeHistory } from './history/change-history.js';
 import { ChangeView } from './history/change-view.js';
 import { DEFAULT_LIMITS, type StateLimits } from './limits.js';
-import { blockOf, encodeWrite, bytesOf, clockAt, Feeder, type Write } from './testing/blocks.js';
+import { blockOf, encodeWrite, bytesOf, clockAt, Feeder, type Write } from './testing/block-feeder.js';
 import { dump, stream } from './testing/dump.js';
 import { makeRandom } from './testing/random.js';
 import { keyOf, Model, type ModelChange } from './testing/model.js';

@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 import { ChangeHistory } from './history/change-history.js';
 import { OrderingBarriers } from './ordering-barriers.js';
-import { blockOf, Feeder } from './testing/blocks.js';
+import { blockOf, Feeder } from './testing/block-feeder.js';
 import { ZnodeStateMachine } from './znode-state-machine.js';
 
 /** An ordered write that creates one znode. */

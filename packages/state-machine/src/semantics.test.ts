@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Stat } from '@zkl/wire';
 import { DEFAULT_LIMITS } from './limits.js';
-import { Feeder } from './testing/blocks.js';
+import { Feeder } from './testing/block-feeder.js';
 import { namesOf } from './testing/dump.js';
 
 function statOf(feeder: Feeder, path: string): Stat {

@@ -3,7 +3,7 @@ import { ExactlyOnce } from './exactly-once/exactly-once.js';
 import { type DigestLanes, WordHasher } from './store/hash.js';
 import type { StateLimits } from './limits.js';
 import { highWord, lowWord } from './store/node-fields.js';
-import { Register } from './writes/register.js';
+import { Register } from './writes/guess-register.js';
 import { Rules } from './writes/cluster-rules.js';
 
 /** Distinguishes the hash of the counters from the hashes of other parts of the state. */

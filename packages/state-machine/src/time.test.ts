@@ -1,6 +1,6 @@
 import { encodeCommand, type Command } from '@zkl/wire';
 import { expect, it } from 'vitest';
-import { blockOf, Feeder } from './testing/blocks.js';
+import { blockOf, Feeder } from './testing/block-feeder.js';
 import { stream } from './testing/dump.js';
 import { create, set, statOf } from './testing/shorthands.js';
 import { ZnodeStateMachine } from './znode-state-machine.js';

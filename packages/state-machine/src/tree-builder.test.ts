@@ -1,6 +1,6 @@
 import { LEVEL_OF_ZOOKEEPER, type Acl } from '@zkl/wire';
 import { expect, it } from 'vitest';
-import { bytesOf, Feeder } from './testing/blocks.js';
+import { bytesOf, Feeder } from './testing/block-feeder.js';
 import { dump, stream } from './testing/dump.js';
 import { statOf } from './testing/shorthands.js';
 import { ZnodeStateMachine } from './znode-state-machine.js';

@@ -16,7 +16,7 @@ import { ORIGIN_EXPLICIT } from './store/znode-lifetimes.js';
 import * as f from './store/node-fields.js';
 import { copyBytes } from './store/node-table.js';
 import { secretWord } from './store/session-table.js';
-import { NO_SLOT } from './store/slot-index.js';
+import { NO_SLOT } from './store/slot-hash-index.js';
 
 const SLASH = 0x2f;
 const NO_BYTES: Uint8Array = new Uint8Array(0);

@@ -247,4 +247,4 @@ export {
 } from './commands/cluster-commands.js';
 export { compareZxids, ZXID_ZERO, type SessionId, type Stat, type Zxid } from './stat.js';
 export { countCodePoints, readUtf8, utf8Length, writeUtf8 } from './encoding/utf8.js';
-export * from './options/telemetry.js';
+export * from './options/open-telemetry-types.js';

@@ -23,9 +23,9 @@ export {
   LEVEL_OF_KEPT_QUOTAS,
   LEVEL_OF_LASTING_VALUES,
 } from './commands/feature-levels.js';
-export { withoutQuotaMark, withQuotaMark } from './commands/keeps-quotas.js';
+export { withoutQuotaMark, withQuotaMark } from './commands/quota-guard-prefix.js';
 export { KIND_KEEPS_QUOTAS, KIND_PUT_WITH_TTL } from './commands/command-layout.js';
 export { SERVER_REMOVED } from './error-codes.js';
 export { misplacedArgument } from './options/misplaced-argument.js';
-export { mayHoldSecret } from './options/may-hold-secret.js';
-export { pathHint } from './options/path-hint.js';
+export { mayHoldSecret } from './options/address-may-hold-secret.js';
+export { pathHint } from './options/credential-as-path-hint.js';

@@ -1,6 +1,6 @@
 import { ByteWriter } from '@zkl/wire';
 import { Connection } from './connection/connection.js';
-import { OvertakeLimit } from './connection/overtake-limit.js';
+import { OvertakeLimit } from './connection/delivery-queue-bypass-limit.js';
 import type { SharedState } from './connection/shared-state.js';
 import { wordResponse, WORDS, type Word } from './four-letter-words.js';
 import type { ClientSocket, Host } from './host-interface.js';

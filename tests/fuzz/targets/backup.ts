@@ -6,7 +6,7 @@ import { decodeBackup } from '../../../packages/server/src/backup/backup-file.js
 import { FRAME, FrameWriter } from '../../../packages/server/src/backup/frames.js';
 import { beginLog } from '../../../packages/server/src/backup/headers.js';
 import { decodeLog } from '../../../packages/server/src/backup/log-file.js';
-import { framesOf, recorded } from '../../../packages/server/src/testing/test-frames.js';
+import { framesOf, recorded } from '../../../packages/server/src/testing/test-backup-frames.js';
 import { parseUntil } from '../../../packages/server/src/backup/parse-restore-point.js';
 import { bytesOfText, codeOf, must, textOf, type FuzzTarget } from '../engine/target.js';
 

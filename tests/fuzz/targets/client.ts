@@ -7,11 +7,11 @@ import { MalformedReply } from '../../../packages/client-sdk/src/engine/cluster/
 import type { StreamingChannel, StreamListener } from '../../../packages/client-sdk/src/transport/channel/channel.js';
 import { parseErrorBody } from '../../../packages/client-sdk/src/transport/channel/connect-protocol.js';
 import { readGrpcStatus } from '../../../packages/client-sdk/src/transport/http2/grpc-status.js';
-import { decodeText } from '../../../packages/client-sdk/src/engine/codec/data.js';
+import { decodeText } from '../../../packages/client-sdk/src/engine/codec/znode-data.js';
 import { encodeEdit, jsonCodec } from '../../../packages/client-sdk/src/client/typed-znode/codec.js';
 import { AttachStream } from '../../../packages/client-sdk/src/engine/stream/connection/attach-stream.js';
 import { ExchangeStream } from '../../../packages/client-sdk/src/engine/stream/connection/exchange-stream.js';
-import { STREAMING } from '../../../packages/client-sdk/src/engine/stream/connection/streaming.js';
+import { STREAMING } from '../../../packages/client-sdk/src/engine/stream/connection/node-streaming-parts.js';
 import type { SessionStreamListener } from '../../../packages/client-sdk/src/engine/stream/connection/session-stream.js';
 import { SharedBatch } from '../../../packages/client-sdk/src/engine/stream/watches/shared-batch.js';
 import { WatchBatches } from '../../../packages/client-sdk/src/client/watch/watch-batches.js';
@@ -235,7 +235,7 @@ const exchanged: FuzzTarget = {
 const data: FuzzTarget = {
   name: 'client-data',
   covers: [
-    'packages/client-sdk/src/engine/codec/data.ts',
+    'packages/client-sdk/src/engine/codec/znode-data.ts',
     'packages/client-sdk/src/client/typed-znode/codec.ts',
     'packages/client-sdk/src/client/typed-znode/json-text.ts',
     'packages/client-sdk/src/client/typed-znode/json-rewrite.ts',

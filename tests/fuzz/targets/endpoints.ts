@@ -166,7 +166,7 @@ function checkError(text: string): string {
 function connectEndpoint(name: string, contentType: string, valid: fc.Arbitrary<Uint8Array>): FuzzTarget {
   return {
     name,
-    covers: ['packages/server/src/api/rpc/framework-errors.ts'],
+    covers: ['packages/server/src/api/rpc/add-error-details.ts'],
     valid,
     ...{ inputBytesMax: 16_384, runs: 50, timeMsMax: ANSWER_MS, sharesProcess: true, close: closeEndpoint },
     run: async (input) => {
@@ -194,7 +194,7 @@ const framed = binary.map((input) => new Uint8Array([input[0] ?? 0, ...envelope(
 
 const grpcWeb: FuzzTarget = {
   name: 'endpoint-grpc-web',
-  covers: ['packages/server/src/api/rpc/framework-errors.ts'],
+  covers: ['packages/server/src/api/rpc/add-error-details.ts'],
   valid: framed,
   ...{ inputBytesMax: 16_384, runs: 50, timeMsMax: ANSWER_MS, sharesProcess: true, close: closeEndpoint },
   run: async (input) => {
@@ -249,7 +249,7 @@ function grpcRequest(
 const grpc: FuzzTarget = {
   name: 'endpoint-grpc',
   covers: [
-    'packages/server/src/api/rpc/request-limits.ts',
+    'packages/server/src/api/rpc/request-decoding-limits.ts',
     'packages/server/src/api/grpc/grpc-fast-path.ts',
     'packages/server/src/api/grpc/grpc-body.ts',
   ],

@@ -23,7 +23,7 @@ import {
 import { recordsOf } from '../../../packages/server/src/bin/inspect-records.js';
 import { encodeCommand } from '@zkl/wire';
 import { command, u32, u53, zxid } from '../../../packages/wire/src/testing/arbitraries.js';
-import { joinOperations, splitOperations } from '../../../packages/consensus/src/node/payload.js';
+import { joinOperations, splitOperations } from '../../../packages/consensus/src/node/block-payload-codec.js';
 import { codeOf, must, type FuzzTarget } from '../engine/target.js';
 
 const storeFiles = (...names: string[]): string[] => names.map((name) => `packages/log-store/src/${name}.ts`);
@@ -78,7 +78,7 @@ const record: FuzzTarget = {
   covers: [
     ...storeFiles('log/record'),
     'packages/server/src/bin/inspect-records.ts',
-    'packages/consensus/src/node/payload.ts',
+    'packages/consensus/src/node/block-payload-codec.ts',
   ],
   valid: blockBytes,
   seal: sealRecord,

@@ -5,7 +5,7 @@ import {
   formatWorker,
   parseAssignment,
   parseWorker,
-} from '../../../packages/client-sdk/src/recipes/partitions/records.js';
+} from '../../../packages/client-sdk/src/recipes/partitions/znode-json-formats.js';
 import { bytesOfText, must, textOf, type FuzzTarget } from '../engine/target.js';
 
 const names = fc.array(fc.string(), { maxLength: 5 });
@@ -13,7 +13,7 @@ const assignments = fc.array(fc.tuple(fc.oneof(fc.string(), fc.constant('__proto
 
 const records: FuzzTarget = {
   name: 'partition-records',
-  covers: ['packages/client-sdk/src/recipes/partitions/records.ts'],
+  covers: ['packages/client-sdk/src/recipes/partitions/znode-json-formats.ts'],
   valid: fc
     .oneof(
       fc

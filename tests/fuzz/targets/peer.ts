@@ -7,7 +7,7 @@ import {
   sampleMembershipMessages,
   sampleMessages,
 } from '../../../packages/consensus/src/testing/sample-messages.js';
-import { limitedBody } from '../../../packages/server/src/api/http/limited-body.js';
+import { limitedBody } from '../../../packages/server/src/api/http/partial-body-limits.js';
 import { PartialRequests } from '../../../packages/server/src/api/rpc/partial-requests.js';
 import {
   decodeForwardReplies,
@@ -314,7 +314,7 @@ const handshakes: FuzzTarget = {
 
 const stream: FuzzTarget = {
   name: 'server-arriving',
-  covers: ['packages/server/src/api/http/limited-body.ts'],
+  covers: ['packages/server/src/api/http/partial-body-limits.ts'],
   valid: fc.array(fc.uint8Array({ maxLength: 60 }), { maxLength: 5 }).map((list) => {
     const head = (length: number): Buffer => Buffer.from([0, 0, 0, length >> 8, length & 255]);
     return new Uint8Array(Buffer.concat(list.flatMap((one) => [head(one.length), one])));

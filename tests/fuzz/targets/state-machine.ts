@@ -14,9 +14,9 @@ import { isDeepStrictEqual } from 'node:util';
 import { endOfWrite } from '../../../packages/state-machine/src/committed-block.js';
 import { WordHasher } from '../../../packages/state-machine/src/store/hash.js';
 import { HEADER_BYTES } from '../../../packages/state-machine/src/snapshot/snapshot-format.js';
-import { blockOf } from '../../../packages/state-machine/src/testing/blocks.js';
+import { blockOf } from '../../../packages/state-machine/src/testing/block-feeder.js';
 import { acl, command, guard, guardedCommand, ruleCommand } from '../../../packages/wire/src/testing/arbitraries.js';
-import { joinOperations } from '../../../packages/consensus/src/node/payload.js';
+import { joinOperations } from '../../../packages/consensus/src/node/block-payload-codec.js';
 import { codeOf, must, type FuzzTarget } from '../engine/target.js';
 
 const LIMITS = {

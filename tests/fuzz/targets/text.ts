@@ -24,9 +24,13 @@ import { resolveOptions } from '../../../packages/client-sdk/src/engine/shared/r
 import { parseEndpoint } from '../../../packages/client-sdk/src/base/options/endpoint-address.js';
 import { describeOptions } from '../../../packages/server/src/options/describe-options.js';
 import { loadOptions } from '../../../packages/server/src/options/load-options.js';
-import { formatAddress, parseAddress, parseMembers } from '../../../packages/server/src/options/members.js';
+import {
+  formatAddress,
+  parseAddress,
+  parseMembers,
+} from '../../../packages/server/src/options/parse-member-addresses.js';
 import { OptionError } from '../../../packages/server/src/options/option-error.js';
-import { BrowserGuard } from '../../../packages/server/src/api/http/browser-guard.js';
+import { BrowserGuard } from '../../../packages/server/src/api/http/cors-and-host-guard.js';
 import { bytesOfText, codeOf, must, textOf, type FuzzTarget } from '../engine/target.js';
 
 const texts = (...examples: string[]): fc.Arbitrary<Uint8Array> => fc.constantFrom(...examples).map(bytesOfText);
@@ -82,7 +86,7 @@ const clientPath: FuzzTarget = {
 
 const members: FuzzTarget = {
   name: 'server-members',
-  covers: ['packages/server/src/options/members.ts'],
+  covers: ['packages/server/src/options/parse-member-addresses.ts'],
   valid: texts('1=127.0.0.1:7001,2=[::1]:7002,3=db.example:7003', 'localhost:1', '[::1]:65535', '65535=__proto__:0'),
   run: (input) => {
     const text = textOf(input);
@@ -345,7 +349,7 @@ function judge(method: string, origin: string | undefined, authority: string): '
 
 const origins: FuzzTarget = {
   name: 'server-origin',
-  covers: ['packages/server/src/api/http/browser-guard.ts'],
+  covers: ['packages/server/src/api/http/cors-and-host-guard.ts'],
   valid: texts(
     'http://localhost:3000',
     'https://example.org',
@@ -368,7 +372,7 @@ const origins: FuzzTarget = {
 
 const hosts: FuzzTarget = {
   name: 'server-host',
-  covers: ['packages/server/src/api/http/browser-guard.ts'],
+  covers: ['packages/server/src/api/http/cors-and-host-guard.ts'],
   valid: texts('localhost:7001', '127.0.0.1', '[::1]:7001', 'zkl', 'a.example.org:7001', 'zkl.svc.cluster.local', 'x.'),
   run: (input) => {
     const authority = textOf(input);

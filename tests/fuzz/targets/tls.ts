@@ -6,7 +6,7 @@ import { pemBlocks, pemText } from '@zkl/wire';
 import fc from 'fast-check';
 import { certificateInfoOf } from '../../../packages/server/src/security/certificates/certificate-info.js';
 import { signCertificate } from '../../../packages/server/src/security/certificates/sign-certificate.js';
-import { whenFirstRecord } from '../../../packages/server/src/security/tls/first-record.js';
+import { whenFirstRecord } from '../../../packages/server/src/security/tls/await-client-hello.js';
 import { bytesOfText, must, type FuzzTarget } from '../engine/target.js';
 
 const BLANK = 'x'.repeat(48);
@@ -38,7 +38,7 @@ const names: FuzzTarget = {
 
 const firstRecord: FuzzTarget = {
   name: 'tls-first-record',
-  covers: ['packages/server/src/security/tls/first-record.ts'],
+  covers: ['packages/server/src/security/tls/await-client-hello.ts'],
   valid: fc.uint8Array({ maxLength: 255 }).map((body) => Uint8Array.of(0x16, 3, 1, 0, body.length, ...body)),
   inputBytesMax: 1_024,
   run: async (input) => {

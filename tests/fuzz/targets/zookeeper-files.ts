@@ -4,7 +4,7 @@ import { ImportError } from '@zkl/zookeeper';
 import fc from 'fast-check';
 import { adler32 } from '../../../packages/zookeeper/src/import/adler32.js';
 import type { DataFile } from '../../../packages/zookeeper/src/import/data-files.js';
-import { memoryFile, zxid } from '../../../packages/zookeeper/src/testing/test-files.js';
+import { memoryFile, zxid } from '../../../packages/zookeeper/src/testing/test-snapshots-and-logs.js';
 import { replay } from '../../../packages/zookeeper/src/testing/test-replay.js';
 import { codeOf, must, type FuzzTarget } from '../engine/target.js';
 

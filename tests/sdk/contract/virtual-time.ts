@@ -3,9 +3,9 @@ import { Counter, createClient, type Client, type Dial, type NodeClientOptions }
 // The import installs the virtual clock.
 import '@zkl/testing/simulation';
 import type { Simulation } from '@zkl/testing/simulation';
-import { perform } from '../../../packages/testing/src/simulation/run.js';
+import { perform } from '../../../packages/testing/src/simulation/single-run.js';
 import { Scheduler } from '../../../packages/testing/src/simulation/scheduler.js';
-import { expectProgress } from '../../../packages/testing/src/simulation/watchdog.js';
+import { expectProgress } from '../../../packages/testing/src/simulation/infinite-loop-watchdog.js';
 import type { FaultyLinks } from './faulty-links.js';
 
 export const ROUND_TRIP_MS = 20;

@@ -1,7 +1,7 @@
 /** Compares expressions with `cron`, the package that computes the times of `@nestjs/schedule`. */
 import { CronTime } from 'cron';
 import { expect, it } from 'vitest';
-import { rejectAmbiguity } from '../../../packages/client-sdk/src/recipes/schedule/cron/ambiguity.js';
+import { rejectAmbiguity } from '../../../packages/client-sdk/src/recipes/schedule/cron/reject-ambiguous-expressions.js';
 import { Timetable } from '../../../packages/client-sdk/src/recipes/schedule/cron/timetable.js';
 
 const START_MS = Date.parse('2020-01-25T07:20Z');

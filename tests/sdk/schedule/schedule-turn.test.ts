@@ -3,7 +3,7 @@ import { afterAll, expect, it } from 'vitest';
 import { untilFirst } from '../../../packages/client-sdk/src/recipes/lock-queue/contender.js';
 import { newRecord } from '../../../packages/client-sdk/src/recipes/schedule/record/job-record.js';
 import { PAUSED, RUNNERS_ZNODE } from '../../../packages/client-sdk/src/recipes/schedule/record/job-znodes.js';
-import { FencedJob } from '../../../packages/client-sdk/src/recipes/schedule/runner/fenced-job.js';
+import { FencedJob } from '../../../packages/client-sdk/src/recipes/schedule/runner/fenced-job-store.js';
 import { PATIENCE_MS } from '../../support/until.js';
 
 const RECORD = newRecord({ cron: '* * * * *', timeZone: 'UTC' });

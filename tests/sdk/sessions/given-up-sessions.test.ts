@@ -15,7 +15,7 @@ import {
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 import { withResolvers } from '../../../packages/client-sdk/src/base/promises/with-resolvers.js';
-import { SteadyClock } from '../../../packages/client-sdk/src/client/session/steady-clock.js';
+import { SteadyClock } from '../../../packages/client-sdk/src/client/session/sleep-aware-clock.js';
 import { Leaderships } from '../../../packages/nestjs/src/leaderships.js';
 import { Cleanup } from '../../support/cleanup.js';
 import { startServer } from '../../support/cluster.js';

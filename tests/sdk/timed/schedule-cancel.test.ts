@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { schedule, scheduleEach, Schedules, TimeoutError } from '@zkl/client-sdk';
 import type { Client, ScheduledRun, ScheduleOptions } from '@zkl/client-sdk';
 import { describe, expect, vi } from 'vitest';
-import { FencedJob } from '../../../packages/client-sdk/src/recipes/schedule/runner/fenced-job.js';
+import { FencedJob } from '../../../packages/client-sdk/src/recipes/schedule/runner/fenced-job-store.js';
 import { RARELY, storeJob } from '../../support/stored-job.js';
 import { isPending, refusal, settle, sleep, timedTests, withResolvers } from './timed-test.js';
 

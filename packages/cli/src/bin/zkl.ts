@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 import { nudgeThreadPool } from '@zkl/server/internal/command-line';
 import { hasAbandonedWork } from '../local-cluster/wait-until.js';
-import { COMPLETE_COMMAND } from '../completion/scripts.js';
+import { COMPLETE_COMMAND } from '../completion/shell-scripts.js';
 import { dieIfFileCallPending } from '../framework/exit-if-hung.js';
 import { main } from '../main.js';
 import { EXIT_INTERRUPTED, EXIT_OK } from '../output/explain-error.js';

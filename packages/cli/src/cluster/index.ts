@@ -5,6 +5,6 @@
  */
 export { compareDigests } from '@zkl/client-sdk/inspect';
 export { type MemberStatus } from '../local-cluster/members/member-status.js';
-export type { ClusterMember } from '../local-cluster/members/members.js';
+export type { ClusterMember } from '../local-cluster/members/cluster-member-args.js';
 export { ProcessCluster } from '../local-cluster/process-cluster.js';
 export { openProcessCluster, startProcessCluster } from '../local-cluster/start-process-cluster.js';

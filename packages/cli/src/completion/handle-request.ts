@@ -23,7 +23,7 @@ export interface RequestEnvironment {
 }
 
 /**
- * Answers one request of a script in `scripts.ts`.
+ * Answers one request of a script in `shell-scripts.ts`.
  *
  * @param request - The shell, the command line before and after the cursor, and for bash the end
  *   of the line that readline will replace and what `alias` prints for the line's first word.

@@ -1,6 +1,6 @@
 import { type Client, createClient, isZklError } from '@zkl/client-sdk';
-import { describeCatchUp, restartAndCatchUp } from '../local-cluster/catch-up.js';
-import { killLeader } from '../local-cluster/failover.js';
+import { describeCatchUp, restartAndCatchUp } from '../local-cluster/restart-and-catch-up.js';
+import { killLeader } from '../local-cluster/kill-leader.js';
 import { compareDigests } from '@zkl/client-sdk/inspect';
 import type { ProcessCluster } from '../local-cluster/process-cluster.js';
 import { waitUntil } from '../local-cluster/wait-until.js';

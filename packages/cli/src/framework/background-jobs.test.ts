@@ -2,7 +2,7 @@ import { PassThrough } from 'node:stream';
 import { expect, test } from 'vitest';
 import { Output } from '../output/output.js';
 import { BackgroundJobs } from './background-jobs.js';
-import { aborted } from './own-session.js';
+import { aborted } from './command-session.js';
 
 function setUp() {
   const [out, error] = [new PassThrough(), new PassThrough()];

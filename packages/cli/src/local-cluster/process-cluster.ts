@@ -9,10 +9,16 @@ import { ClusterError } from './errors.js';
 import { describeExit, describeWait } from './startup-errors.js';
 import { removeGitIgnore } from './state/git-ignore.js';
 import { readMemberStatus, type MemberStatus } from './members/member-status.js';
-import { addressOf, serverArgs, serverEnvironment, toMember, type ClusterMember } from './members/members.js';
+import {
+  addressOf,
+  serverArgs,
+  serverEnvironment,
+  toMember,
+  type ClusterMember,
+} from './members/cluster-member-args.js';
 import { SECRET_FILES, secretArgs } from './config/peer-secret.js';
-import { isPortFree } from './ports.js';
-import type { ProcessEnd } from './process/process-end.js';
+import { isPortFree } from './free-ports.js';
+import type { ProcessEnd } from './process/exit-status.js';
 import { isRunning, signalProcess } from './process/process-identity.js';
 import { resizeCluster, type Resized, type ResizeOptions } from './resize.js';
 import { endProcess, endOf, nextLogStart, spawnServer, waitUntilGone, type SpawnedServer } from './server-process.js';

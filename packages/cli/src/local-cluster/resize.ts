@@ -12,10 +12,10 @@ import { withClusterLock } from './state/cluster-lock.js';
 import type { ClusterState } from './state/cluster-state.js';
 import { serverTlsFilesOf, withTls, type ClusterTls } from './config/cluster-tls.js';
 import { ClusterError } from './errors.js';
-import { newestList, voterIdsOf } from './members/member-list.js';
+import { newestList, voterIdsOf } from './members/newest-member-list.js';
 import type { MemberStatus } from './members/member-status.js';
-import { newMember, type ClusterMember } from './members/members.js';
-import { findFreePorts, isPortFree } from './ports.js';
+import { newMember, type ClusterMember } from './members/cluster-member-args.js';
+import { findFreePorts, isPortFree } from './free-ports.js';
 import { waitUntil, type WaitingOptions } from './wait-until.js';
 
 /** The feature level from which the member list can change. */

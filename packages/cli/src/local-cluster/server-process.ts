@@ -4,9 +4,9 @@ import { renameFile } from '../base/rename-file.js';
 import { SERVER_NODE_FLAGS } from '@zkl/server/internal/command-line';
 import { ClusterError } from './errors.js';
 import { sizeOf } from './startup-errors.js';
-import type { ProcessEnd } from './process/process-end.js';
+import type { ProcessEnd } from './process/exit-status.js';
 import { isRunning, signalProcess, spawnIdentified, type ProcessIdentity } from './process/process-identity.js';
-import { findServerProgram } from './process/server-program.js';
+import { findServerProgram } from './process/find-server-program.js';
 import { isUnmetInTime, waitUntil } from './wait-until.js';
 
 /** A log file larger than this is renamed to `<name>.1` the next time its server starts. */

@@ -1,9 +1,9 @@
 import { stat } from 'node:fs/promises';
 import { ClusterError } from './errors.js';
 import type { MemberStatus } from './members/member-status.js';
-import type { ClusterMember } from './members/members.js';
+import type { ClusterMember } from './members/cluster-member-args.js';
 import { type LogLine, readLogTail } from './process/server-log.js';
-import type { ProcessEnd } from './process/process-end.js';
+import type { ProcessEnd } from './process/exit-status.js';
 
 /** What the exit codes of `zkl-server` mean. */
 const meanings: Readonly<Record<number, string>> = {

@@ -10,7 +10,7 @@ import {
 import { majorityOf, witnessOfLeader } from '@zkl/console/internal';
 import type { Problem } from '@zkl/console/internal/problems';
 import { rewriteCommandHint, rewriteScriptHint } from '@zkl/server/internal/command-line';
-import { changedList, newestList, voterIdsOf } from '../local-cluster/members/member-list.js';
+import { changedList, newestList, voterIdsOf } from '../local-cluster/members/newest-member-list.js';
 import { lagOf } from '../local-cluster/members/member-status.js';
 import { formatProblems } from './problem-list.js';
 import { groupByHistory, statusesOf, type HistoryGroup, type ServerRow } from './server-row.js';

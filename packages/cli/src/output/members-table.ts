@@ -1,6 +1,6 @@
 import type { ClusterMembers, Member, ServerStatus } from '@zkl/client-sdk';
 import type { Problem } from '@zkl/console/internal/problems';
-import { voterIdsOf } from '../local-cluster/members/member-list.js';
+import { voterIdsOf } from '../local-cluster/members/newest-member-list.js';
 import type { JsonObject } from './output.js';
 import { countOf } from './stat.js';
 import type { Style } from './style.js';

@@ -1,5 +1,5 @@
 import type { CommandSpec } from '../framework/command.js';
-import { spellHint } from '../framework/hints/spell-command.js';
+import { spellHint } from '../framework/hints/format-suggested-command.js';
 import type { Context } from '../framework/context.js';
 import { resolvePaths } from '../framework/arguments/znode-paths.js';
 import { EXIT_OK } from '../output/explain-error.js';

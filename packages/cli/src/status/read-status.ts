@@ -5,7 +5,7 @@ import { errorPartsOf } from '@zkl/client-sdk/internal/tools';
 import { witnessOfLeader } from '@zkl/console/internal';
 import type { ClusterFacts, MemberFacts } from '@zkl/console/internal/problems';
 import { groupByHistory, statusesOf, type ServerRow } from '../output/server-row.js';
-import { changedList, newestList } from '../local-cluster/members/member-list.js';
+import { changedList, newestList } from '../local-cluster/members/newest-member-list.js';
 
 /** How long a server that has reported its status may take for a further response. */
 const FOLLOW_UP_TIMEOUT_MS = 2_000;

@@ -1,7 +1,7 @@
-import type { SyntaxCheck } from './check-syntax.js';
+import type { SyntaxCheck } from './check-value-syntax.js';
 import { invalidInput, refused } from './errors.js';
-import type { Step } from './plan.js';
-import { Examples } from './report.js';
+import type { Step } from './plan-changes.js';
+import { Examples } from './print-progress.js';
 import type { Totals } from './run-plan.js';
 import type { TransferOptions } from './transfer-options.js';
 

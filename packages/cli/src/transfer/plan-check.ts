@@ -2,8 +2,8 @@ import { Inspector } from '@zkl/client-sdk/inspect';
 import { callOptions, type Context } from '../framework/context.js';
 import { containerCopyOf } from './container-copy.js';
 import { refused } from './errors.js';
-import type { Step } from './plan.js';
-import { Examples } from './report.js';
+import type { Step } from './plan-changes.js';
+import { Examples } from './print-progress.js';
 import { SEQUENCE_MAX } from './sequence-counters.js';
 import type { TransferOptions } from './transfer-options.js';
 

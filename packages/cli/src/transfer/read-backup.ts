@@ -2,10 +2,10 @@ import type { LoadedBackup, Moment } from '@zkl/server/backup';
 import { formatZxid } from '../base/format-zxid.js';
 import type { Context } from '../framework/context.js';
 import { CommandError, UsageError } from '../output/explain-error.js';
-import { type Entry, toAbsolute, toRelative } from './entry.js';
-import { type GivenMoment, toBigint } from './past-point-options.js';
+import { type Entry, toAbsolute, toRelative } from './subtree-entry.js';
+import { type GivenMoment, toBigint } from './point-in-time-options.js';
 import { sequenceOf } from './sequence-counters.js';
-import type { Snapshot } from './read-snapshot.js';
+import type { Snapshot } from './read-live-subtree.js';
 
 type State = LoadedBackup['state'];
 type Znode = Exclude<ReturnType<State['get']>, { kind: 'error' }>;

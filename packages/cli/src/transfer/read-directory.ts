@@ -3,7 +3,7 @@ import { isAbsolute, join, relative, sep } from 'node:path';
 import { findPathProblem } from '@zkl/client-sdk/inspect';
 import { decodeIfText, type InvisibleBytes, invisibleBytesOf } from '../base/decode-text.js';
 import { runGit } from '../base/run-git.js';
-import { type Entry, forEachItem, nameOf, parentOf, toAbsolute, type Tree } from './entry.js';
+import { type Entry, forEachItem, nameOf, parentOf, toAbsolute, type Tree } from './subtree-entry.js';
 import { invalidInput } from './errors.js';
 import { spooled } from './sorted-spool.js';
 

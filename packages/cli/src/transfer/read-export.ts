@@ -1,5 +1,5 @@
 import { findPathProblem } from '@zkl/client-sdk/inspect';
-import { type Entry, isBelow, toAbsolute, type Tree } from './entry.js';
+import { type Entry, isBelow, toAbsolute, type Tree } from './subtree-entry.js';
 import { invalidInput } from './errors.js';
 import { InputProblem, parseJson, type Position, type Token } from './json-tokens.js';
 import { SEQUENCE_MAX } from './sequence-counters.js';

@@ -3,11 +3,11 @@ import { callOptions, type Context } from '../framework/context.js';
 import { escapeName } from '../output/format-value.js';
 import { CommandError, missingZnodeHint, UsageError } from '../output/explain-error.js';
 import { hexZxid } from '../base/format-zxid.js';
-import { type Entry, toAbsolute } from './entry.js';
-import { Examples, progress } from './report.js';
-import { isCopiedItem } from './copied-items.js';
+import { type Entry, toAbsolute } from './subtree-entry.js';
+import { Examples, progress } from './print-progress.js';
+import { isCopiedItem } from './copied-queue-items.js';
 import { findSkippedSequences } from './sequence-counters.js';
-import { readSnapshot, type Snapshot, type SnapshotOptions } from './read-snapshot.js';
+import { readSnapshot, type Snapshot, type SnapshotOptions } from './read-live-subtree.js';
 
 /** Checks a path before any long work starts. @throws UsageError */
 export function requirePath(path: string): void {

@@ -4,12 +4,12 @@ import { answer, callOptions, type Context } from '../framework/context.js';
 import { CommandError, EXIT_FAILED, EXIT_OK, EXIT_UNKNOWN, explainError, NO_EFFECT } from '../output/explain-error.js';
 import type { JsonObject } from '../output/output.js';
 import { countOf } from '../output/stat.js';
-import { forEachItem, parentOf } from './entry.js';
-import { isWrite, type Step } from './plan.js';
+import { forEachItem, parentOf } from './subtree-entry.js';
+import { isWrite, type Step } from './plan-changes.js';
 import { PlanCheck } from './plan-check.js';
-import { Examples, printAll, progress, showNotes } from './report.js';
+import { Examples, printAll, progress, showNotes } from './print-progress.js';
 import { diffLines, writtenLines } from './show-changes.js';
-import type { Snapshot } from './read-snapshot.js';
+import type { Snapshot } from './read-live-subtree.js';
 import { Batcher, writeChanges } from './write-changes.js';
 import type { TransferOptions } from './transfer-options.js';
 

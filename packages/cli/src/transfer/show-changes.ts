@@ -2,7 +2,7 @@ import type { structuredPatch } from 'diff';
 import { asText, jsonText, jsonValue, escapeName, formatValue } from '../output/format-value.js';
 import type { Output } from '../output/output.js';
 import type { Style } from '../output/style.js';
-import type { Step } from './plan.js';
+import type { Step } from './plan-changes.js';
 
 const DONE: Readonly<Record<string, string>> = {
   create: 'created',

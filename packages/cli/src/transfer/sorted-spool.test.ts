@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
-import { comparePaths } from './entry.js';
+import { comparePaths } from './subtree-entry.js';
 import { Spool } from './sorted-spool.js';
 
 const path = fc.array(fc.constantFrom('/a', '/a-b', '/a b', '/é'), { maxLength: 3 }).map((names) => names.join(''));

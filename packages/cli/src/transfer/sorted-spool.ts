@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { deserialize, serialize } from 'node:v8';
 import { CommandError } from '../output/explain-error.js';
-import { comparePaths } from './entry.js';
+import { comparePaths } from './subtree-entry.js';
 
 interface Item {
   readonly path: string;

@@ -3,8 +3,8 @@ import { IMPLICIT_CONTAINER } from '@zkl/client-sdk/internal/tools';
 import { CommandError } from '../output/explain-error.js';
 import { hexZxid } from '../base/format-zxid.js';
 import { containerCopyOf } from './container-copy.js';
-import { COPY_MARK } from './copied-items.js';
-import type { Step } from './plan.js';
+import { COPY_MARK } from './copied-queue-items.js';
+import type { Step } from './plan-changes.js';
 
 /** The limits on one transaction, with room for its header. Comparisons count as operations. */
 export const OPERATIONS_MAX = 1_024;

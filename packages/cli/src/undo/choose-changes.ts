@@ -1,5 +1,5 @@
 /** `undo` without `--at`: the user chooses from the list. There is no default. */
-import { commandLine } from '../framework/hints/spell-command.js';
+import { commandLine } from '../framework/hints/format-suggested-command.js';
 import { askLine, canConfirm } from '../framework/confirm.js';
 import type { Context } from '../framework/context.js';
 import { CommandError, NO_EFFECT, UsageError } from '../output/explain-error.js';

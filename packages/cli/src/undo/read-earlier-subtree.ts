@@ -1,8 +1,8 @@
 import type { Context } from '../framework/context.js';
 import { CommandError } from '../output/explain-error.js';
-import type { Entry } from '../transfer/entry.js';
+import type { Entry } from '../transfer/subtree-entry.js';
 import { refused } from '../transfer/errors.js';
-import { type GivenMoment, requirePast, toBigint } from '../transfer/past-point-options.js';
+import { type GivenMoment, requirePast, toBigint } from '../transfer/point-in-time-options.js';
 import { readSubtree, Source } from '../transfer/read-source.js';
 import { spooled } from '../transfer/sorted-spool.js';
 import { earlierZxid, partialNote, reaches } from './restore-point.js';

@@ -4,10 +4,10 @@ import type { ChangeListing } from '@zkl/client-sdk/internal/tools';
 import type { Until } from '@zkl/server/backup';
 import { epochOf, formatZxid, hexZxid } from '../base/format-zxid.js';
 import type { Context } from '../framework/context.js';
-import { commandLine } from '../framework/hints/spell-command.js';
+import { commandLine } from '../framework/hints/format-suggested-command.js';
 import { type CommandError, UsageError } from '../output/explain-error.js';
 import { refused } from '../transfer/errors.js';
-import { toBigint } from '../transfer/past-point-options.js';
+import { toBigint } from '../transfer/point-in-time-options.js';
 import { describeLine } from './changes/show-last-changes.js';
 import type { RecentChanges } from './changes/recent-changes.js';
 

@@ -1,6 +1,6 @@
 import type { ChangeListing, PastChange } from '@zkl/client-sdk/internal/tools';
 import { expect, it } from 'vitest';
-import type { Change } from './rules/decide-znode.js';
+import type { Change } from './rules/decide-znode-state.js';
 import { revert } from './rules/revert-writes.js';
 import { parseAuthors, requireChanges, requireWrites } from './selected-writes.js';
 

@@ -1,7 +1,7 @@
 /** The writes that the user has named. `undo` takes back these, and never chooses others. */
 import type { ChangeListing, PastChange } from '@zkl/client-sdk/internal/tools';
 import { hexZxid } from '../base/format-zxid.js';
-import { commandLine } from '../framework/hints/spell-command.js';
+import { commandLine } from '../framework/hints/format-suggested-command.js';
 import type { Context } from '../framework/context.js';
 import { UsageError } from '../output/explain-error.js';
 import { refused } from '../transfer/errors.js';

@@ -16,4 +16,4 @@ export type {
 } from '../transport/channel/channel.js';
 export { createClientOver } from '../client/create-client-over.js';
 export type { ClientBounds } from '../base/options/client-bounds.js';
-export { Relay, unauthorizedError, type ConnectErrorJson } from './relay.js';
+export { Relay, unauthorizedError, type ConnectErrorJson } from './browser-call-relay.js';

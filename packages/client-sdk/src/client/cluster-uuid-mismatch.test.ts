@@ -7,7 +7,7 @@ import {
   type HistoryChange,
   type ZklError,
 } from '../index.js';
-import { StreamServer } from '../testing/stream-server.js';
+import { StreamServer } from '../testing/fake-stream-server.js';
 import { TestCluster } from '../testing/test-cluster.js';
 import { createClientOver } from './create-client-over.js';
 

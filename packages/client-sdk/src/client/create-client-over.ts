@@ -2,7 +2,7 @@ import type { OpenChannel } from '../transport/channel/channel.js';
 import type { ClientBounds } from '../base/options/client-bounds.js';
 import type { ClientOptions } from '../base/api/client-options.js';
 import { resolveOptions } from '../engine/shared/resolve-options.js';
-import { STREAMING } from '../engine/stream/connection/streaming.js';
+import { STREAMING } from '../engine/stream/connection/node-streaming-parts.js';
 import type { Client } from './api/client.js';
 import { INTERNALS } from './internals.js';
 import { pollMembersWhileIdle } from './poll-members.js';

@@ -6,7 +6,7 @@
 import { SessionService } from '@zkl/protocol/lean';
 import { isZklError } from '../base/api/zkl-error.js';
 import { backoffMs } from '../base/backoff.js';
-import { backgroundTimeout } from '../base/runtime/process-hold.js';
+import { backgroundTimeout } from '../base/runtime/keep-process-alive.js';
 import { onAbort } from '../base/signals/on-abort.js';
 import type { Caller } from '../engine/caller.js';
 import { Handover } from '../engine/handover.js';

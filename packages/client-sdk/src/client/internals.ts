@@ -2,9 +2,9 @@ import { badArguments } from '../base/options/validate.js';
 import type { Caller } from '../engine/caller.js';
 import type { ClientStreams } from '../engine/client-streams.js';
 import type { ClientObserver } from '../engine/shared/client-observer.js';
-import type { Diagnostics } from '../engine/shared/diagnostics.js';
+import type { Diagnostics } from '../engine/shared/background-diagnostics.js';
 import type { Turn } from '../engine/stream/connection/stream-lock-waiters.js';
-import type { Drain } from '../engine/work/drain.js';
+import type { Drain } from '../engine/work/shutdown-drain.js';
 import type { DeferredClose } from './deferred-close.js';
 
 /** The release of this package. A patch release must not change {@link Internals}. */

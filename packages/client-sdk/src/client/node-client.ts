@@ -1,9 +1,9 @@
 import type { ResolvedOptions } from '../engine/shared/resolve-options.js';
-import { STREAMING } from '../engine/stream/connection/streaming.js';
-import { HAS_ASYNC_CONTEXT } from '../engine/work/tasks.js';
-import { WriteOrigins } from '../engine/stream/writes/write-origins.js';
+import { STREAMING } from '../engine/stream/connection/node-streaming-parts.js';
+import { HAS_ASYNC_CONTEXT } from '../engine/work/async-task-context.js';
+import { WriteOrigins } from '../engine/stream/writes/write-task-attribution.js';
 import type { OpenChannel } from '../transport/channel/channel.js';
-import type { ExitGuard } from '../transport/node/exit-guard.js';
+import type { ExitGuard } from '../transport/node/flush-on-exit.js';
 import { INTERNALS } from './internals.js';
 import { pollMembersWhileIdle } from './poll-members.js';
 import { ZklClient } from './zkl-client.js';

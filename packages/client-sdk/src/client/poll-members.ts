@@ -1,4 +1,4 @@
-import { backgroundTimeout } from '../base/runtime/process-hold.js';
+import { backgroundTimeout } from '../base/runtime/keep-process-alive.js';
 import { onAbort } from '../base/signals/on-abort.js';
 import type { Caller } from '../engine/caller.js';
 import type { ClusterAccess } from '../engine/cluster-access.js';

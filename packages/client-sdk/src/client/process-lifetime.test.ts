@@ -1,5 +1,5 @@
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
-import { ProcessHold } from '../base/runtime/process-hold.js';
+import { ProcessHold } from '../base/runtime/keep-process-alive.js';
 import { startScripted, startScriptedSession, track, trackWatch } from '../testing/scripted-cluster.js';
 import { advance, DONE, WATCHING } from '../testing/scripted-stream.js';
 import { INTERNALS } from './internals.js';

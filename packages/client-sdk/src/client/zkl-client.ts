@@ -22,15 +22,15 @@ import type { ConnectOptions } from '../base/api/call-options.js';
 import type { ServerInfo } from '../base/api/cluster-results.js';
 import { Cluster } from './calls/cluster.js';
 import { ClusterAccess } from '../engine/cluster-access.js';
-import type { Streaming } from '../engine/stream/connection/streaming.js';
+import type { Streaming } from '../engine/stream/connection/node-streaming-parts.js';
 import { createInternals, INTERNALS, ON_INTERNALS, type Internals, type OnInternalsOption } from './internals.js';
-import { StatePoller } from './state-poller.js';
+import { StatePoller } from './connection-state-poller.js';
 import { Register } from './calls/register.js';
 import { ZklCalls } from './calls/zkl-calls.js';
-import { closedError } from '../engine/work/drain.js';
+import { closedError } from '../engine/work/shutdown-drain.js';
 import { Listeners } from '../engine/shared/listeners.js';
 import { withResolvers } from '../base/promises/with-resolvers.js';
-import { IGNORED_BY_HANDOVERS } from '../base/call-markers/internal-call.js';
+import { IGNORED_BY_HANDOVERS } from '../base/call-markers/ignored-by-handovers.js';
 
 /**
  * How long `close` waits for the sessions to close, in milliseconds. After that they are left to

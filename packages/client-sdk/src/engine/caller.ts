@@ -9,13 +9,13 @@ import type { Traffic } from './cluster/connection-pair.js';
 import { OperationPipeline } from './stream/operation-pipeline.js';
 import { endedError } from './stream/operation-errors.js';
 import type { PipelineSession } from './stream/pipeline-session.js';
-import type { Origin } from './shared/operation.js';
+import type { Origin } from './shared/pipeline-operation.js';
 import type { ReadCallOptions } from '../base/api/call-options.js';
 import type { ClusterAccess } from './cluster-access.js';
 import { checkConsistency } from '../base/options/read-options.js';
-import { problemError } from './shared/diagnostics.js';
+import { problemError } from './shared/background-diagnostics.js';
 import { TIMEOUT_MS_MAX } from './shared/resolve-options.js';
-import { backgroundTimeout } from '../base/runtime/process-hold.js';
+import { backgroundTimeout } from '../base/runtime/keep-process-alive.js';
 import type { Problem } from '../transport/errors/call-failure.js';
 import { Handover } from './handover.js';
 

@@ -21,11 +21,11 @@ import { ClusterUuids } from './cluster/cluster-uuids.js';
 import { Router, type Route } from './cluster/router.js';
 import type { Traffic } from './cluster/connection-pair.js';
 import { toZxid } from '../base/zxid.js';
-import type { Streaming } from './stream/connection/streaming.js';
+import type { Streaming } from './stream/connection/node-streaming-parts.js';
 import type { PipelineDependencies } from './stream/connection/pipeline-dependencies.js';
 import type { PipelineSession } from './stream/pipeline-session.js';
 import { SeenZxid } from './stream/seen-zxid.js';
-import type { SharedWindow } from './stream/shared-window.js';
+import type { SharedWindow } from './stream/shared-send-window.js';
 import { ClientActivity } from './stream/pipeline-progress.js';
 
 /**

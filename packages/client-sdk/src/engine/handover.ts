@@ -15,7 +15,7 @@ import type { ClusterAccess } from './cluster-access.js';
 import type { Exclusions } from './stream/writes/exclusions.js';
 import type { PipelineProgress } from './stream/pipeline-progress.js';
 import type { WatchProgress } from './stream/watches/watch-progress.js';
-import type { FunctionRun } from './work/tasks.js';
+import type { FunctionRun } from './work/async-task-context.js';
 
 /** The part of the class `Caller` that is used here. Importing it would make a cycle. */
 interface Caller {

@@ -1,6 +1,6 @@
 export { findPathProblem } from '@zkl/wire';
 export { missingClientsNotes, type ClientList, type ClientUsage } from './clients.js';
-export { clockNotes } from './clock-notes.js';
+export { clockNotes } from './clock-skew-notes.js';
 export { findDeadlocks } from './deadlocks.js';
 export { escapeControls } from './escape-controls.js';
 export { Inspector } from './inspector.js';

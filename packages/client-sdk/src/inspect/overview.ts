@@ -4,9 +4,9 @@ import type { LevelMember, Member, ServerStatus } from '../base/api/cluster-resu
 import { MalformedReply, requireHeader } from '../engine/cluster/unary-request.js';
 import { fieldsOf, toClusterMembers, toServerRole, toServerStatus } from '../engine/codec/cluster-codec.js';
 import { toClusterLevel } from '../engine/codec/level-codec.js';
-import { clockNotes } from './clock-notes.js';
+import { clockNotes } from './clock-skew-notes.js';
 import type { DigestComparison, MemberOverview, Note, Overview } from './overview-types.js';
-import type { Finding } from './facts/facts.js';
+import type { Finding } from './facts/diagnosis-types.js';
 import { securityNotes } from './security-notes.js';
 
 export function toOverview(reply: OverviewResponse): Overview {

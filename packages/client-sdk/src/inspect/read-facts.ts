@@ -5,8 +5,8 @@ import type { Client } from '../client/api/client.js';
 import type { Caller } from '../engine/caller.js';
 import type { Overview } from './overview-types.js';
 import { toOverview } from './overview.js';
-import type { DataFacts, ServerReport } from './facts/facts.js';
-import { lostLeadershipsOf } from './facts/lost-leaderships.js';
+import type { DataFacts, ServerReport } from './facts/diagnosis-types.js';
+import { lostLeadershipsOf } from './facts/leader-step-downs.js';
 
 const { overview, checkData } = InspectService.method;
 

@@ -1,7 +1,7 @@
 import type { ServerStatus } from '../base/api/cluster-results.js';
 import type { SecurityStatus } from '../base/api/credentials.js';
 import type { Note } from './overview-types.js';
-import type { Finding } from './facts/facts.js';
+import type { Finding } from './facts/diagnosis-types.js';
 import { THRESHOLDS } from './facts/thresholds.js';
 
 type Server = Pick<ServerStatus, 'serverId' | 'security'>;

@@ -7,7 +7,7 @@ import { waitLimitOf, reasonOf, untilEvent } from './internal/until-aborted.js';
 import type { WatchEvent } from '../base/api/watch.js';
 import type { CreateResult } from '../base/api/results.js';
 import { SEND_CREATE, type AnyCreate, type Send } from '../base/call-markers/send-create.js';
-import { IGNORED_BY_HANDOVERS } from '../base/call-markers/internal-call.js';
+import { IGNORED_BY_HANDOVERS } from '../base/call-markers/ignored-by-handovers.js';
 import { afterHandovers, handOver, recipeWrite, takeOver } from './internal/handover.js';
 import { checkArguments } from '../base/options/call-arguments.js';
 import { requirePath } from '../base/options/path.js';

@@ -3,7 +3,7 @@ import { checkArguments, checkCallOptions, copyOptions } from '../base/options/c
 import type { Calls } from '../client/api/calls.js';
 import type { CallOptions } from '../base/api/call-options.js';
 import { badArguments, integerOption } from '../base/options/validate.js';
-import { createClaim } from './internal/create-claim.js';
+import { createClaim } from './internal/create-ttl-claim.js';
 import { failAs } from './internal/reword-error.js';
 
 /** Options of {@link claim}. The deadline `timeoutMs` applies to each request to the cluster. */

@@ -7,7 +7,7 @@ import { releaseZnode, RECIPE_CALL_OPTIONS, type OwnZnode } from './internal/own
 import { contenderOf } from './lock-queue/entries-ahead.js';
 import { readFront } from './lock-queue/queue-front.js';
 import { waitLimitOf, reasonOf, untilAborted, untilEvent } from './internal/until-aborted.js';
-import { IGNORED_BY_HANDOVERS } from '../base/call-markers/internal-call.js';
+import { IGNORED_BY_HANDOVERS } from '../base/call-markers/ignored-by-handovers.js';
 import { handOver, takeOver } from './internal/handover.js';
 import { requirePath } from '../base/options/path.js';
 import { badArguments, describeValue } from '../base/options/validate.js';

@@ -4,7 +4,7 @@ import { makeError, type ZklError } from '../base/api/zkl-error.js';
 import type { StepResult, Transaction } from '../base/api/transaction.js';
 import type { GetResult } from '../base/api/results.js';
 import { badArguments, describeValue } from '../base/options/validate.js';
-import { decodeText } from '../engine/codec/data.js';
+import { decodeText } from '../engine/codec/znode-data.js';
 import { INTERNALS } from '../client/internals.js';
 import { internalsOf } from './internal/internals-of.js';
 import { compoundWrite } from '../client/compound-write.js';

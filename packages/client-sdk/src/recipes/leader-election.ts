@@ -1,7 +1,7 @@
 import { checkArguments, checkCallOptions, checkClient, copyOptions } from '../base/options/call-arguments.js';
 import { isZklError } from '../base/api/zkl-error.js';
 import type { Client } from '../client/api/client.js';
-import { decodeText } from '../engine/codec/data.js';
+import { decodeText } from '../engine/codec/znode-data.js';
 import { bindContext } from '../base/runtime/async-context.js';
 import { requirePath } from '../base/options/path.js';
 import { badArguments, onlyKnown, describeValue } from '../base/options/validate.js';
@@ -14,10 +14,10 @@ import { untilFirst } from './lock-queue/contender.js';
 import { RECIPE_CALL_OPTIONS } from './internal/ownership/own-znode.js';
 import { readFront, type Entry } from './lock-queue/queue-front.js';
 import { untilAborted } from './internal/until-aborted.js';
-import { withLoopTasks, type StartBody } from '../engine/work/loop-tasks.js';
-import { Work } from '../engine/work/work.js';
+import { withLoopTasks, type StartBody } from '../engine/work/for-await-tasks.js';
+import { Work } from '../engine/work/run-user-function.js';
 import { renewedSessions } from './internal/sessions/renewed-sessions.js';
-import { IGNORED_BY_HANDOVERS } from '../base/call-markers/internal-call.js';
+import { IGNORED_BY_HANDOVERS } from '../base/call-markers/ignored-by-handovers.js';
 import { ELECTION_DATA } from './leader-election/znode-layout.js';
 
 export type { AcquireOptions, Holding } from './internal/ownership/holding.js';

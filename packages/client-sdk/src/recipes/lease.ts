@@ -7,11 +7,11 @@ import { badArguments, describeValue, integerOption } from '../base/options/vali
 import { JoinedSignal } from '../base/signals/join-signals.js';
 import type { Client } from '../client/api/client.js';
 import type { Caller } from '../engine/caller.js';
-import { decodeText } from '../engine/codec/data.js';
+import { decodeText } from '../engine/codec/znode-data.js';
 import { requireTimeout, TIMEOUT_MS_MAX } from '../engine/shared/resolve-options.js';
 import { withResolvers } from '../base/promises/with-resolvers.js';
 import { drainOf, internalsOf } from './internal/internals-of.js';
-import { closedError } from '../engine/work/drain.js';
+import { closedError } from '../engine/work/shutdown-drain.js';
 import { limitRelease } from './lease/release-timeout.js';
 import { untilAborted } from './internal/until-aborted.js';
 import { handOver, takeOver } from './internal/handover.js';

@@ -14,9 +14,9 @@ import { pause } from './internal/retry.js';
 import { TypedWatch, type TypedEvent } from '../client/typed-znode/typed-watch.js';
 import type { UpdateResult } from '../client/typed-znode/typed-node.js';
 import { LiveWriter } from './live-value/live-writer.js';
-import { ProtectedValue } from './live-value/protected-value.js';
-import { closedError } from '../engine/work/drain.js';
-import { outsideTasks } from '../engine/work/tasks.js';
+import { ProtectedValue } from './live-value/defensive-copy.js';
+import { closedError } from '../engine/work/shutdown-drain.js';
+import { outsideTasks } from '../engine/work/async-task-context.js';
 import { Listeners } from '../engine/shared/listeners.js';
 
 /** The delay before a watch that failed is started again, in milliseconds. */

@@ -11,7 +11,7 @@ import { checkArguments, checkCallOptions, checkTryArguments } from '../base/opt
 import { onlyKnown } from '../base/options/validate.js';
 import type { Session } from '../client/api/session.js';
 import { acquireIfFree, untilFirst, type QueueOptions } from './lock-queue/contender.js';
-import { withSignal } from '../engine/work/work.js';
+import { withSignal } from '../engine/work/run-user-function.js';
 import type { AcquireOptions, Holding, SessionHolding } from './internal/ownership/holding.js';
 import { requirePath } from '../base/options/path.js';
 

@@ -1,5 +1,5 @@
 import type { Session } from '../client/api/session.js';
-import { derivedSignal, withSignal } from '../engine/work/work.js';
+import { derivedSignal, withSignal } from '../engine/work/run-user-function.js';
 import type { AcquireOptions, Holding } from './internal/ownership/holding.js';
 import { Lock } from './lock.js';
 import { sendNow } from './internal/ownership/own-znode.js';

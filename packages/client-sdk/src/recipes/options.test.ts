@@ -1,7 +1,7 @@
 import { afterAll, describe, expect, it } from 'vitest';
 import { createClientOver } from '../client/create-client-over.js';
 import type { Session } from '../client/api/session.js';
-import { StreamServer } from '../testing/stream-server.js';
+import { StreamServer } from '../testing/fake-stream-server.js';
 import { Barrier } from './barrier.js';
 import { DoubleBarrier } from './double-barrier.js';
 import { fencedGet, fencedSet, TokenGuard } from './fencing.js';

@@ -1,13 +1,13 @@
 import { LOCK_ENTRY_PREFIX } from '@zkl/wire';
 import type { Calls } from '../client/api/calls.js';
 import type { DataInput } from '../base/api/call-options.js';
-import { decodeText, requireData } from '../engine/codec/data.js';
+import { decodeText, requireData } from '../engine/codec/znode-data.js';
 import type { ZklErrorCode } from '../base/api/error-code.js';
 import type { ChildrenPage } from '../base/api/results.js';
 import { makeError } from '../base/api/zkl-error.js';
 import type { Session } from '../client/api/session.js';
 import { dispose, joinSignals } from '../base/signals/join-signals.js';
-import { SignalCarrier } from '../engine/work/work.js';
+import { SignalCarrier } from '../engine/work/run-user-function.js';
 import { SessionHolding, type AcquireOptions, type Holding } from './internal/ownership/holding.js';
 import { untilFirst } from './lock-queue/contender.js';
 import {
@@ -25,7 +25,7 @@ import { ITEM_PREFIX } from './queue/znode-layout.js';
 import { QUEUE_PAGE_SIZE, queueOf } from './lock-queue/entries-ahead.js';
 import { waitLimitOf, reasonOf, untilAborted } from './internal/until-aborted.js';
 import { IMPLICIT_CONTAINER } from '../base/call-markers/implicit-container.js';
-import { IGNORED_BY_HANDOVERS } from '../base/call-markers/internal-call.js';
+import { IGNORED_BY_HANDOVERS } from '../base/call-markers/ignored-by-handovers.js';
 import { handOver, recipeWrite, takeOver } from './internal/handover.js';
 import { checkArguments, refuseArguments } from '../base/options/call-arguments.js';
 import { requirePath } from '../base/options/path.js';

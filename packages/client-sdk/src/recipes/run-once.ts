@@ -10,7 +10,7 @@ import { waitLimitOf, reasonOf } from './internal/until-aborted.js';
 import type { Client } from '../client/api/client.js';
 import { refreshFor, SessionUse } from './internal/sessions/shared-session.js';
 import { DONE } from './run-once/znode-layout.js';
-import { Work } from '../engine/work/work.js';
+import { Work } from '../engine/work/run-user-function.js';
 import { drainOf } from './internal/internals-of.js';
 import { handOver, takeOver } from './internal/handover.js';
 import { requirePath } from '../base/options/path.js';

@@ -1,7 +1,7 @@
 import { checkSetupArguments, checkClient } from '../base/options/call-arguments.js';
 import type { Client } from '../client/api/client.js';
 import { internalsOf, untilClosing } from './internal/internals-of.js';
-import { reportJob } from './schedule/runner/report-job.js';
+import { reportJob } from './schedule/runner/job-telemetry.js';
 import { reserveJob } from './schedule/runner/duplicate-jobs.js';
 import { Runner } from './schedule/runner/runner.js';
 import { jobSettingsOf, type ScheduledRun, type ScheduleOptions } from './schedule/job-settings.js';

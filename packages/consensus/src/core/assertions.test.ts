@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { createContext, zxidOf } from '../testing/test-context.js';
+import { createContext, zxidOf } from '../testing/sample-core-context.js';
 import { ConsensusFault } from './assert.js';
 import type { Block } from './block.js';
 import { ConsensusCore } from './consensus-core.js';

@@ -2,7 +2,7 @@ import { expect, it, vi } from 'vitest';
 import { endOf, weightOf, type Block } from './block.js';
 import { CoreContext } from './core-context.js';
 import { LearnerProgress } from './learner-progress.js';
-import { DEFAULT_TICKS } from './timing.js';
+import { DEFAULT_TICKS } from './tick-timeouts.js';
 import { ZXID_ZERO, type Zxid } from './zxid.js';
 
 const BYTES = 100;

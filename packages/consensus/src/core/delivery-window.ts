@@ -1,4 +1,4 @@
-import type { TickClock } from './timing.js';
+import type { TickClock } from './tick-timeouts.js';
 import { compareZxid, type Zxid } from './zxid.js';
 
 /** Blocks that are not known to be delivered. */

@@ -8,7 +8,7 @@
 import { weightOfAll } from './block.js';
 import type { PersistBatch } from './core-io.js';
 import { dropFirst } from './drop-first.js';
-import { stallTicksOf, type Ticks } from './timing.js';
+import { stallTicksOf, type Ticks } from './tick-timeouts.js';
 import { compareZxid, ZXID_ZERO, type Zxid } from './zxid.js';
 
 /**

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { createContext, zxidOf } from '../testing/test-context.js';
+import { createContext, zxidOf } from '../testing/sample-core-context.js';
 import { Election } from './election.js';
 import type { Notification } from './messages.js';
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { createContext, zxidOf } from '../testing/test-context.js';
+import { createContext, zxidOf } from '../testing/sample-core-context.js';
 import { LagDetector } from './lag-detector.js';
 
 it('a learner lags each time that a commit has been missing for the synchronization timeout', () => {

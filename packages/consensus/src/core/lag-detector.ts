@@ -1,5 +1,5 @@
 import type { CoreContext } from './core-context.js';
-import { roundTripTicksMaxOf } from './timing.js';
+import { roundTripTicksMaxOf } from './tick-timeouts.js';
 import { compareZxid, type Zxid } from './zxid.js';
 
 /**

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { weightOf, type Block } from './block.js';
 import { LearnerProgress } from './learner-progress.js';
-import { DEFAULT_TICKS } from './timing.js';
+import { DEFAULT_TICKS } from './tick-timeouts.js';
 
 function block(counter: number, bytes: number): Block {
   return {

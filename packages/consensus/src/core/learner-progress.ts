@@ -5,7 +5,7 @@ import { dropFirst } from './drop-first.js';
 import { LinkWindow } from './link-window.js';
 import type { Standing } from './messages.js';
 import type { ServerId } from './server-id.js';
-import { roundTripTicksMaxOf, type TickClock } from './timing.js';
+import { roundTripTicksMaxOf, type TickClock } from './tick-timeouts.js';
 import { compareZxid, ZXID_ZERO, type Zxid } from './zxid.js';
 
 /** A peer's replication progress, as the leader sees it. */

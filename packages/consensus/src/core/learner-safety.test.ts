@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { createContext, takeSent, zxidOf } from '../testing/test-context.js';
+import { createContext, takeSent, zxidOf } from '../testing/sample-core-context.js';
 import { CommittedLost } from './assert.js';
 import { Learner } from './learner.js';
 import type { FromLeader } from './messages.js';

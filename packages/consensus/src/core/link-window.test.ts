@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { LinkWindow } from './link-window.js';
-import { DEFAULT_TICKS } from './timing.js';
+import { DEFAULT_TICKS } from './tick-timeouts.js';
 
 const BLOCK_BYTES = 10_000;
 const SECOND = 40;

@@ -1,5 +1,5 @@
 import { DeliveryWindow } from './delivery-window.js';
-import { roundTripTicksMaxOf, type TickClock } from './timing.js';
+import { roundTripTicksMaxOf, type TickClock } from './tick-timeouts.js';
 import { compareZxid, type Zxid } from './zxid.js';
 
 /** What may be in transit on a link of unknown bandwidth: a tenth of a second at 5 Mbit/s. */

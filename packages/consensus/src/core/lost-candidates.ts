@@ -1,6 +1,6 @@
 import type { Quorums } from './quorum.js';
 import type { ServerId } from './server-id.js';
-import type { Ticks } from './timing.js';
+import type { Ticks } from './tick-timeouts.js';
 
 /** What a server knows about the time and its peers. */
 export interface PeerView {

@@ -4,7 +4,7 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { Block } from '../core/block.js';
 import { ZXID_ZERO } from '../core/zxid.js';
 import { LoopbackNetwork, MemoryLogStore } from '../memory/index.js';
-import { linesOf, TextList, textListWith, type Overrides } from '../testing/text-list.js';
+import { linesOf, TextList, textListWith, type Overrides } from '../testing/sample-state-machine.js';
 import { ConsensusNode } from './consensus-node.js';
 import type { NodeOptions } from './options.js';
 import type { PeerTransport } from './ports.js';

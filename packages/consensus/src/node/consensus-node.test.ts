@@ -6,11 +6,11 @@ import { formatZxid } from '../core/zxid.js';
 import { LoopbackNetwork, MemoryLogStore } from '../memory/index.js';
 import { ConsensusNode } from './consensus-node.js';
 import type { NodeStatus } from './node-status.js';
-import { splitOperations } from './payload.js';
+import { splitOperations } from './block-payload-codec.js';
 import type { ProposalOutcome } from './proposal/pending-writes.js';
 import type { PeerTransport, StateMachine } from './ports.js';
 import { systemClock } from './system-clock.js';
-import type { WorkEstimate } from './work-budget.js';
+import type { WorkEstimate } from './apply-work-budget.js';
 
 /** The CPU time that the test's state machines pretend to have used, in milliseconds. */
 let busyMs = 0;

@@ -1,6 +1,6 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import { BlockMaker } from '../testing/log-samples.js';
-import { textListWith } from '../testing/text-list.js';
+import { textListWith } from '../testing/sample-state-machine.js';
 import { CopyingStateMachine } from './copying-state-machine.js';
 
 afterEach(() => void vi.restoreAllMocks());

@@ -1,7 +1,7 @@
 import type { Block } from '../core/block.js';
 import { copyBlock, copyBytes, copyChunks } from './defensive-copies.js';
 import type { Clock, StateMachine } from './ports.js';
-import { checkSnapshot, classOf } from './usage-checks.js';
+import { checkSnapshot, classOf } from './argument-checks.js';
 
 const READ_AHEAD_BYTES_MAX = 16 << 20;
 

@@ -3,7 +3,7 @@ import type { Block } from '../core/block.js';
 import type { Message } from '../core/messages.js';
 import type { CopySource } from './snapshot/backup-source.js';
 import type { PeerTransport, SnapshotReader } from './ports.js';
-import { checkBytes } from './usage-checks.js';
+import { checkBytes } from './argument-checks.js';
 
 /** The copy of a Buffer is a Buffer. Its own `slice` would return a view. */
 export function copyBytes(bytes: Uint8Array, subject: string): Uint8Array {

@@ -10,7 +10,7 @@ import { asError } from './as-error.js';
 import { copyBytes } from './defensive-copies.js';
 import { decodeMemberList, encodeMemberList } from './member-list-codec.js';
 import type { LogRead, LogWrite } from './ports.js';
-import { classOf, isBytes } from './usage-checks.js';
+import { classOf, isBytes } from './argument-checks.js';
 
 type Fault = string | undefined;
 type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;

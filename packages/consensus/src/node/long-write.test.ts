@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { Block } from '../core/block.js';
 import { LoopbackNetwork, MemoryLogStore } from '../memory/index.js';
-import { TextList } from '../testing/text-list.js';
+import { TextList } from '../testing/sample-state-machine.js';
 import { ConsensusNode } from './consensus-node.js';
 import { DEFAULT_TIMING } from './options.js';
 import { systemClock } from './system-clock.js';

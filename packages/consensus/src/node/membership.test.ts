@@ -5,7 +5,7 @@ import { ZXID_ZERO } from '../core/zxid.js';
 import { LoopbackNetwork, MemoryLogStore } from '../memory/index.js';
 import { ConsensusNode } from './consensus-node.js';
 import type { NodeStatus } from './node-status.js';
-import { splitOperations } from './payload.js';
+import { splitOperations } from './block-payload-codec.js';
 import type { ProposalOutcome } from './proposal/pending-writes.js';
 import type { StateMachine } from './ports.js';
 import { TestClock } from '../testing/test-clock.js';

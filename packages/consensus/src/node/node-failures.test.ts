@@ -3,7 +3,7 @@ import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { LoopbackNetwork, MemoryLogStore } from '../memory/index.js';
-import { TextList } from '../testing/text-list.js';
+import { TextList } from '../testing/sample-state-machine.js';
 import { Applier } from './applier.js';
 import { ConsensusNode } from './consensus-node.js';
 import { isSameAnnouncement } from './node-status.js';

@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { LoopbackNetwork, MemoryLogStore } from '../memory/index.js';
-import { TextList } from '../testing/text-list.js';
+import { TextList } from '../testing/sample-state-machine.js';
 import { ConsensusNode } from './consensus-node.js';
 import { systemClock } from './system-clock.js';
 

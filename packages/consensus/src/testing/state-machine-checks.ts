@@ -1,7 +1,7 @@
 import { expect, vi } from 'vitest';
 import type { Block } from '../core/block.js';
 import { copyBlock } from '../node/defensive-copies.js';
-import { joinOperations } from '../node/payload.js';
+import { joinOperations } from '../node/block-payload-codec.js';
 import type { StateMachine } from '../node/ports.js';
 import {
   ASYNC_APPLY,
@@ -10,7 +10,7 @@ import {
   checkSnapshot,
   checkStateMachine,
   isPromise,
-} from '../node/usage-checks.js';
+} from '../node/argument-checks.js';
 import { BlockMaker, sampleMemberList } from './log-samples.js';
 
 /** The state machine that `stateMachineSuite` tests, and the writes to test it with. */

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import type { Block } from '../core/block.js';
 import { STATE_MACHINE_CHECKS } from './state-machine-checks.js';
 import { stateMachineSuite } from './state-machine-suite.js';
-import { linesOf, TextList, textListWith, type Overrides } from './text-list.js';
+import { linesOf, TextList, textListWith, type Overrides } from './sample-state-machine.js';
 
 const subject = {
   create: () => new TextList(),

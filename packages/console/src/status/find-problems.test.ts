@@ -3,9 +3,9 @@ import { CheckDataResponseSchema, DiagnosticsSchema } from '@zkl/protocol/lean-i
 import { expect, it } from 'vitest';
 import type { ClusterLevel, ServerStatus } from '@zkl/client-sdk';
 import type { ClusterFacts, MemberFacts } from './cluster-facts.js';
-import { notCheckedOf } from './not-checked.js';
-import { observationsOf } from './observations.js';
-import { indispensableVotersOf, toleratedFailuresOf } from './peer-links.js';
+import { notCheckedOf } from './unchecked-problems.js';
+import { observationsOf } from './diagnostic-notes.js';
+import { indispensableVotersOf, toleratedFailuresOf } from './voter-connectivity.js';
 import { findProblems } from './find-problems.js';
 
 const GIB = 2 ** 30;

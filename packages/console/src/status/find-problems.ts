@@ -9,10 +9,10 @@ import {
   type ServerReport,
 } from '@zkl/client-sdk/internal/facts';
 import { shellQuote } from '../texts/shell-quote.js';
-import { pageOf, PROBLEMS, type ProblemName, type Severity } from './catalog.js';
+import { pageOf, PROBLEMS, type ProblemName, type Severity } from './problem-catalog.js';
 import { dataSizeOf } from './data-size.js';
 import type { ClusterFacts, MemberFacts } from './cluster-facts.js';
-import { disconnectedVotersOf, indispensableVotersOf } from './peer-links.js';
+import { disconnectedVotersOf, indispensableVotersOf } from './voter-connectivity.js';
 import { isLeaderUnknown, isServing, majorityOf, memberStateOf, spareVotersOf } from './quorum.js';
 
 type Diagnostics = NonNullable<ServerReport['diagnostics']>;

@@ -1,8 +1,8 @@
 import type { Standing, Vote } from '@zkl/consensus';
 import type { CoreContext } from '../../../consensus/src/core/core-context.js';
 import { compareHistories, Tally, type Ballots } from '../starters/election.js';
-import { hasPlainQuorum, votersAmong } from './roles.js';
-import { wrongUse } from './wrong-use.js';
+import { hasPlainQuorum, votersAmong } from './leader-follower-helpers.js';
+import { wrongUse } from './check-student-values.js';
 
 export function compare(a: Vote, b: Vote): number {
   const order = compareHistories(a, b);

@@ -2,8 +2,8 @@ import type { Message } from '@zkl/consensus';
 import type { CoreContext } from '../../../consensus/src/core/core-context.js';
 import type { Learner } from '../../../consensus/src/core/learner.js';
 import { chooseEpoch, onEpoch } from '../starters/epoch.js';
-import { senderTo } from './roles.js';
-import { wrongUse } from './wrong-use.js';
+import { senderTo } from './leader-follower-helpers.js';
+import { wrongUse } from './check-student-values.js';
 
 export function choose({ acceptedEpoch, currentEpoch, learners, epochSeen }: CoreContext): number {
   const promised = [...learners.values()].map((learner) => learner.acceptedEpoch);

@@ -2,8 +2,8 @@ import { compareZxid, type Block, type Zxid } from '@zkl/consensus';
 import type { CoreContext } from '../../../consensus/src/core/core-context.js';
 import type { Learner } from '../../../consensus/src/core/learner.js';
 import { onBlocks, onCommit, type Follower } from '../starters/follower.js';
-import { senderTo } from './roles.js';
-import { checkZxid } from './wrong-use.js';
+import { senderTo } from './leader-follower-helpers.js';
+import { checkZxid } from './check-student-values.js';
 
 export function takeBlocks(ctx: CoreContext, learner: Learner, blocks: readonly Block[]): void {
   onBlocks(followerOf(ctx, learner), [...blocks]);

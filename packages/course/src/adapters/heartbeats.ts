@@ -1,9 +1,9 @@
 import type { CoreContext } from '../../../consensus/src/core/core-context.js';
 import { isPingDue, mustStepDown, nextDeadline, type Clock } from '../starters/heartbeats.js';
-import { votersAmong } from './roles.js';
-import { wrongUse } from './wrong-use.js';
+import { votersAmong } from './leader-follower-helpers.js';
+import { wrongUse } from './check-student-values.js';
 
-export { hasPlainQuorum } from './roles.js';
+export { hasPlainQuorum } from './leader-follower-helpers.js';
 
 /** @param pingAt - When zkl's own rule would ping: one interval after the last ping. */
 export function pings(ctx: CoreContext, pingAt: number): boolean {

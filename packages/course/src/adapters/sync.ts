@@ -2,8 +2,8 @@ import { endOf, type Zxid } from '@zkl/consensus';
 import type { CoreContext } from '../../../consensus/src/core/core-context.js';
 import type { Learner } from '../../../consensus/src/core/learner.js';
 import { onHistoryComplete, planSync, type Plan } from '../starters/sync.js';
-import { senderTo } from './roles.js';
-import { checkZxid, wrongUse } from './wrong-use.js';
+import { senderTo } from './leader-follower-helpers.js';
+import { checkZxid, wrongUse } from './check-student-values.js';
 
 export function plan({ window }: CoreContext, theirs: Zxid): Plan {
   const recent = window.read(window.base, Infinity);

@@ -9,9 +9,9 @@ import { gradeHeartbeats } from './heartbeats.js';
 import { gradeRecovery } from './recovery.js';
 import { gradeRetry } from './retry.js';
 import { gradeSync } from './sync.js';
-import type { Stage } from './trial.js';
+import type { Stage } from './scenes-and-random-runs.js';
 
-export { gradeLink } from './lab-link.js';
+export { gradeLink } from './grade-lab-link.js';
 
 export const GRADERS: Readonly<Record<Exercise['file'], (seeds: number) => Stage[]>> = {
   'durable-on-quorum.ts': gradeChecker,

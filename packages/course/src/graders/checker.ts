@@ -12,7 +12,15 @@ import {
 import { breachOf, Run } from '../../../lab/src/run/run.js';
 import { durableOnQuorum } from '../../../simulator/src/core/checkers/durable-on-quorum.js';
 import { majorityOf, range, SIZES } from './notation.js';
-import { describeFailure, FIXED_MEMBERS, randomRuns, scenes, type Objection, type Scene, type Stage } from './trial.js';
+import {
+  describeFailure,
+  FIXED_MEMBERS,
+  randomRuns,
+  scenes,
+  type Objection,
+  type Scene,
+  type Stage,
+} from './scenes-and-random-runs.js';
 
 const RULE = 'durable-on-quorum';
 const SILENT = 'reports nothing';

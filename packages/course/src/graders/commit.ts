@@ -3,7 +3,7 @@ import { parseMoment } from '../../../lab/src/run/moment-link.js';
 import { Run } from '../../../lab/src/run/run.js';
 import { majorityOf, range, show, SIZES, zxid } from './notation.js';
 import { SceneServer } from './scene-server.js';
-import { randomRuns, scenes, type Scene, type Stage } from './trial.js';
+import { randomRuns, scenes, type Scene, type Stage } from './scenes-and-random-runs.js';
 
 /** The leader of epoch 2 begins with a log up to `START`, and proposes the writes up to `END`. */
 const START = '1:20';

@@ -1,7 +1,7 @@
 /** Exercise 6: the epoch that a leader stores, and what a follower stores and replies. */
 import { zxid } from './notation.js';
 import { SceneServer } from './scene-server.js';
-import { randomRuns, scenes, type Scene, type Stage } from './trial.js';
+import { randomRuns, scenes, type Scene, type Stage } from './scenes-and-random-runs.js';
 
 const PROMISED = 5;
 const diskWith = (currentEpoch: number) => ({ acceptedEpoch: PROMISED, currentEpoch, lastZxid: zxid('2:7') });

@@ -2,7 +2,7 @@
 import { ZXID_ZERO } from '@zkl/consensus';
 import { majorityOf, range, SIZES } from './notation.js';
 import { LEADER, SceneServer } from './scene-server.js';
-import { randomRuns, scenes, type Scene, type Stage } from './trial.js';
+import { randomRuns, scenes, type Scene, type Stage } from './scenes-and-random-runs.js';
 
 interface Timing {
   readonly heartbeat: number;

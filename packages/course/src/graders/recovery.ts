@@ -11,7 +11,7 @@ import { recordOf } from '../../../log-store/src/log/record.js';
 import { scanSegment } from '../../../log-store/src/log/segment-scan.js';
 import { Random } from '../../../testing/src/virtual-time/random.js';
 import { range } from './notation.js';
-import { scenes, type Scene, type Stage } from './trial.js';
+import { scenes, type Scene, type Stage } from './scenes-and-random-runs.js';
 
 const SEGMENT = { sequence: 1, saltLow: 1, saltHigh: 2 };
 const FILE_BYTES = 8_192;

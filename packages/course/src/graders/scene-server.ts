@@ -10,7 +10,7 @@ import {
   type Zxid,
 } from '@zkl/consensus';
 import type { Input } from '../../../consensus/src/core/core-io.js';
-import { DEFAULT_TICKS, type Ticks } from '../../../consensus/src/core/timing.js';
+import { DEFAULT_TICKS, type Ticks } from '../../../consensus/src/core/tick-timeouts.js';
 import { range } from './notation.js';
 
 interface Disk {

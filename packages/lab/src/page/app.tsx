@@ -1,13 +1,13 @@
 import { useMemo } from 'preact/hooks';
 import { isStalled } from '../run/detect-stall.js';
 import { FAULTS } from '../texts/suggested-actions.js';
-import { LowerSections } from './lower-sections.js';
+import { LowerSections } from './bugs-and-lessons-sections.js';
 import { HeadlineBar, lessonHead, playHead } from './headline-bar.js';
 import type { Lab } from './lab-state.js';
 import { ServerLogs } from './server-logs.js';
-import { Messages } from './messages.js';
+import { Messages } from './in-flight-messages.js';
 import { ServerRing } from './server-ring.js';
-import { StoryPage } from './story-page.js';
+import { StoryPage } from './scenario-slides-page.js';
 import { EventList } from './event-list.js';
 import { TimeBar } from './time-bar.js';
 import { useLab, type PlayProps } from './use-lab.js';

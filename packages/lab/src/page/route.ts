@@ -2,8 +2,8 @@
 import { PLANTED_BUGS } from '@zkl/simulator/core';
 import { allowOnly, BadLink, fieldsOf, parseMoment, TIME_MAX, wholeNumber, type Setup } from '../run/moment-link.js';
 import { FIRST_SCENE, Player } from '../run/player.js';
-import { switchesOf } from '../run/settings.js';
-import { slidesOf, type Slide } from '../run/slides.js';
+import { switchesOf } from '../run/simulator-settings.js';
+import { slidesOf, type Slide } from '../run/scenario-slides.js';
 import { LESSONS } from '../texts/lessons.js';
 
 export interface LessonRoute {

@@ -4,7 +4,7 @@ import { useMemo } from 'preact/hooks';
 import type { Frame } from '../run/recorded-frame.js';
 import { cellsOf, type ServerView } from '../run/server-view.js';
 import { CELL_WORDS, describeLog, nameWrites } from '../run/phrases.js';
-import { tint } from './geometry.js';
+import { tint } from './ring-geometry.js';
 
 /** The number of log positions that are shown. The stylesheet has the same number. */
 const COLUMNS = 12;

@@ -5,7 +5,7 @@ import { isCut, isCutOff, linesOf, type Frame } from '../run/recorded-frame.js';
 import type { ServerView } from '../run/server-view.js';
 import { pressOf } from '../texts/suggested-actions.js';
 import { describeRole } from '../run/phrases.js';
-import { placeOf, tint } from './geometry.js';
+import { placeOf, tint } from './ring-geometry.js';
 import type { Lab } from './lab-state.js';
 
 interface RingProps {

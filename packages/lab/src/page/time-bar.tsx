@@ -1,5 +1,5 @@
 import { UNITS_PER_MS } from '@zkl/simulator/core';
-import { tint } from './geometry.js';
+import { tint } from './ring-geometry.js';
 import { useLab, type PlayProps } from './use-lab.js';
 
 const SPEEDS = { 'Speed ⅓×': 1 / 3, 'Speed 1×': 1, 'Speed 4×': 4 };

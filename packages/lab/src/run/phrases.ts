@@ -1,6 +1,6 @@
 /** Phrases that several texts of the lab share. */
 import { cellsOf, type ServerView } from './server-view.js';
-import type { Write } from './writes.js';
+import type { Write } from './linked-log-blocks.js';
 
 export const CELL_WORDS = { kept: 'committed', disk: 'on disk', received: 'received' } as const;
 

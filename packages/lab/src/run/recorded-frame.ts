@@ -2,7 +2,7 @@
 import { compareZxid, Quorums, ZXID_ZERO, type ServerId } from '@zkl/consensus';
 import { isServingLeader } from '@zkl/simulator/core';
 import type { ServerView } from './server-view.js';
-import type { Write } from './writes.js';
+import type { Write } from './linked-log-blocks.js';
 
 /** The state of the cluster from `at` until the next frame. */
 export interface Frame {

@@ -5,8 +5,8 @@ import { FAULTS, pressOf, suggestMoves } from '../texts/suggested-actions.js';
 import { quorumOf } from './recorded-frame.js';
 import { ACTIONS_MAX, BadLink, formatMoment, parseMoment, TIME_MAX } from './moment-link.js';
 import { FIRST_SCENE, Player } from './player.js';
-import { switchesOf } from './settings.js';
-import { letterOf } from './writes.js';
+import { switchesOf } from './simulator-settings.js';
+import { letterOf } from './linked-log-blocks.js';
 
 const open = (link: string): Player => new Player(parseMoment(link));
 const upTo = (count: number): number[] => Array.from({ length: count }, (_, index) => index + 1);

@@ -22,7 +22,7 @@ import {
   type Setup,
 } from './moment-link.js';
 import { Recorder, CLIENT_UNITS } from './recorder.js';
-import { CALM_DISK, settingsOf, SLOW_DISK, switchesOf } from './settings.js';
+import { CALM_DISK, settingsOf, SLOW_DISK, switchesOf } from './simulator-settings.js';
 
 /** The violation or error that has stopped a run early. */
 export interface Breach {

@@ -8,7 +8,7 @@ import {
   type ServerId,
   type Zxid,
 } from '@zkl/consensus';
-import { commonLength, writesAfter, type Write, type Writes } from './writes.js';
+import { commonLength, writesAfter, type Write, type Writes } from './linked-log-blocks.js';
 
 export interface ServerView {
   readonly id: ServerId;

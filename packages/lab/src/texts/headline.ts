@@ -4,7 +4,7 @@ import type { Player } from '../run/player.js';
 import type { Breach } from '../run/run.js';
 import type { ServerView } from '../run/server-view.js';
 import { isStalled } from '../run/detect-stall.js';
-import { commonLength, type Writes } from '../run/writes.js';
+import { commonLength, type Writes } from '../run/linked-log-blocks.js';
 import { MISTAKES } from './bug-descriptions.js';
 import { capitalise, nameWrites } from '../run/phrases.js';
 

@@ -3,7 +3,7 @@ import { refuse } from '../base/errors.js';
 import type { Disk } from '../disk/disk.js';
 import { FORMAT_MAX, FORMAT_VERSION } from '../base/format.js';
 import { readFormat, writeFormat } from './identity.js';
-import type { Notes } from './notes-file.js';
+import type { Notes } from './metadata-entries-file.js';
 
 /**
  * The format version of a data directory. The server raises it before it stores anything that

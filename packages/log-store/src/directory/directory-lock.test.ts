@@ -7,7 +7,7 @@ import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { openDataFolder } from '../data-directory.js';
-import { failOnce, replace, systemError } from '../testing/test-system.js';
+import { failOnce, replace, systemError } from '../testing/stub-node-builtins.js';
 import { acquireLockSocket } from './lock-socket.js';
 import { lockFolder } from './directory-lock.js';
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { openDataFolder, readServerId } from '../data-directory.js';
 import { RestoreTarget } from '../restore-target.js';
-import { failOnce } from '../testing/test-system.js';
+import { failOnce } from '../testing/stub-node-builtins.js';
 import { HARD_STATE_ZERO } from './hard-state-file.js';
 
 const self = { clusterId: 'orders', serverId: 1, segmentBytes: 8192 };

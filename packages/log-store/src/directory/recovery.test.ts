@@ -9,7 +9,7 @@ import type { FileLogStore } from '../file-log-store.js';
 import { inspectFolder } from '../inspect.js';
 import { DIRECTORY, openAndRead, readBlocks, storeOn } from '../testing/test-store.js';
 import { StrictDisk } from '../testing/test-strict-disk.js';
-import { readStoppedFolder } from './stopped-directory.js';
+import { readStoppedFolder } from './read-offline-data.js';
 
 const zxidOf = (counter = 0): Zxid => (counter === 0 ? ZXID_ZERO : { epoch: 1, counter });
 const log = (sequence: number): string => `${DIRECTORY}/${segmentName(sequence)}`;

@@ -2,7 +2,7 @@ import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { replace, systemError } from '../testing/test-system.js';
+import { replace, systemError } from '../testing/stub-node-builtins.js';
 
 it.each(['darwin', 'win32'])('on %s, a durable write succeeds only if its sync does', async (platform) => {
   const root = fs.mkdtempSync(join(tmpdir(), 'zkl-disk-'));

@@ -2,7 +2,7 @@ import { ZXID_ZERO } from '@zkl/consensus';
 import { BlockMaker, pattern } from '@zkl/consensus/testing';
 import { expect, it } from 'vitest';
 import { segmentName } from '../base/format.js';
-import { readStoppedFolder } from '../directory/stopped-directory.js';
+import { readStoppedFolder } from '../directory/read-offline-data.js';
 import { MemoryDisk } from '../disk/memory-disk.js';
 import { inspectFolder } from '../inspect.js';
 import { DIRECTORY, openAndRead } from '../testing/test-store.js';

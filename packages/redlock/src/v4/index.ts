@@ -1,7 +1,7 @@
 import { EventEmitter } from 'node:events';
 import type { Client } from '@zkl/client-sdk';
 import { Leases, Taken, type FreshLease } from '../leases.js';
-import { oneClient } from '../one-client.js';
+import { oneClient } from '../extract-single-client.js';
 import { DEFAULTS, driftOf, waitMsOf, withSettings, type Settings } from '../settings.js';
 import { emitGuarded } from '../emit-guarded.js';
 import { checkArguments } from '@zkl/client-sdk/internal';

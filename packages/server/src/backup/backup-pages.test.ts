@@ -5,7 +5,7 @@ import type { CopySource } from '@zkl/consensus';
 import { expect, it } from 'vitest';
 import { resolveOptions } from '../options/resolve-options.js';
 import { creation, TestLog, uuidOf } from '../testing/test-backups.js';
-import { framesOf } from '../testing/test-frames.js';
+import { framesOf } from '../testing/test-backup-frames.js';
 import { decodeBackup } from './backup-file.js';
 import { backupPages, type BackupOrigin } from './backup-pages.js';
 

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { formatZxid } from '@zkl/consensus';
 import type { Logger } from '../base/logging/logger.js';
-import { rejected, type Failure } from '../base/errors/failure.js';
+import { rejected, type Failure } from '../base/errors/request-failure.js';
 import type { Page } from './backup-pages.js';
 
 /** A request for a page gets a response after this time, with no data if the page is not ready. */

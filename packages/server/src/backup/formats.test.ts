@@ -8,7 +8,7 @@ import { beginLog, type BackupHead } from './headers.js';
 import { loadBackup } from './load-backup.js';
 import { decodeLog } from './log-file.js';
 import { verifyBackup } from './verify-backup.js';
-import { framesOf, recorded, RECORDED } from '../testing/test-frames.js';
+import { framesOf, recorded, RECORDED } from '../testing/test-backup-frames.js';
 
 const [BACKUP, LOG] = [recorded('zklb'), recorded('zklw')];
 const logHead = await beginLog(framesOf(LOG));

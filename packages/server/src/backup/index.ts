@@ -7,8 +7,8 @@
  */
 export { BackupError, type BackupErrorCode } from './backup-error.js';
 export { readBackupHead } from './backup-file.js';
-export { followCluster, type FollowEvent, type FollowOptions, type FollowSource } from './follow-cluster.js';
-export { isFollowFolder } from './follow-files.js';
+export { followCluster, type FollowEvent, type FollowOptions, type FollowSource } from './continuous-backup.js';
+export { isFollowFolder } from './continuous-backup-file-names.js';
 export type { BackupHead } from './headers.js';
 export { loadBackup, type LoadedBackup } from './load-backup.js';
 export { replayChanges, type ChangeVisitor } from './replay-changes.js';

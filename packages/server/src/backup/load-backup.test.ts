@@ -6,10 +6,10 @@ import { joinOperations, ZXID_ZERO, type Block, type Zxid } from '@zkl/consensus
 import { ZnodeStateMachine } from '@zkl/state-machine';
 import { encodeCommand, LEVEL_MAX } from '@zkl/wire';
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
-import { inspectFollowFolder } from '../bin/inspect-follow.js';
+import { inspectFollowFolder } from '../bin/inspect-continuous-backup.js';
 import { writeBackup } from '../testing/test-backups.js';
-import { followPath } from './follow-files.js';
-import { FollowDirectory } from './follow-directory.js';
+import { followPath } from './continuous-backup-file-names.js';
+import { FollowDirectory } from './continuous-backup-directory.js';
 import { FRAME, FrameWriter, withFrames } from './frames.js';
 import { loadBackup } from './load-backup.js';
 import { LogAppender } from './log-file.js';

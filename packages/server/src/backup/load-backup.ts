@@ -15,11 +15,17 @@ import type { ChangeHistory, ZnodeStateMachine } from '@zkl/state-machine';
 import { BackupError, unusable } from './backup-error.js';
 import { decodeBackup, lastWriteIn, readBackupHead, type RestoredFile } from './backup-file.js';
 import { DigestCheck } from './digest-check.js';
-import { isFollowFolder, listFollowFiles, logsAfter, type FollowFile, type FollowFiles } from './follow-files.js';
+import {
+  isFollowFolder,
+  listFollowFiles,
+  logsAfter,
+  type FollowFile,
+  type FollowFiles,
+} from './continuous-backup-file-names.js';
 import { withFrames } from './frames.js';
 import { beginLog } from './headers.js';
 import { decodeLog, type LogVisitor } from './log-file.js';
-import { searchFollowFiles } from './search-follow-files.js';
+import { searchFollowFiles } from './search-directory-by-time.js';
 import { isAfter, isEpochStart, momentOf, formatMoment, writesWanted, type Until } from './restore-point.js';
 
 /** A restored state, and the header of the backup file that it is based on. */

@@ -2,9 +2,9 @@ import { compareZxid, sameZxid, ZXID_ZERO, type Zxid } from '@zkl/consensus';
 import { ChangeHistory, ChangeView, type ZnodeStateMachine } from '@zkl/state-machine';
 import { unusable } from './backup-error.js';
 import { readBackupHead } from './backup-file.js';
-import { isFollowFolder, logsAfter, type FollowFiles } from './follow-files.js';
+import { isFollowFolder, logsAfter, type FollowFiles } from './continuous-backup-file-names.js';
 import { listWhole, replayFrom } from './load-backup.js';
-import { searchFollowFiles } from './search-follow-files.js';
+import { searchFollowFiles } from './search-directory-by-time.js';
 import { momentOf, type Moment, type Until } from './restore-point.js';
 
 /**

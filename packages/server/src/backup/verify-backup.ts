@@ -2,7 +2,7 @@ import { stat } from 'node:fs/promises';
 import { compareZxid } from '@zkl/consensus';
 import { unreadable, unusable } from './backup-error.js';
 import { backupsIn, decodeBackup, type RestoredFile } from './backup-file.js';
-import { isFollowFolder, logsAfter } from './follow-files.js';
+import { isFollowFolder, logsAfter } from './continuous-backup-file-names.js';
 import { STANDARD_INPUT, withFrames } from './frames.js';
 import type { BackupHead } from './headers.js';
 import { listWhole, replayFrom, requireConfirmed } from './load-backup.js';

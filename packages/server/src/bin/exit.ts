@@ -1,6 +1,6 @@
 import { CommanderError } from 'commander';
 import { escapeControls } from '../base/escape-controls.js';
-import { rewriteCommandHint } from '../base/command-line/command-hints.js';
+import { rewriteCommandHint } from '../base/command-line/rewrite-command-hints.js';
 import { toServerError } from '../base/errors/to-server-error.js';
 
 /**

@@ -1,10 +1,10 @@
 import type { Command } from 'commander';
 import { formatZxid, type Zxid } from '@zkl/consensus';
 import { inspectFolder, type FolderInspection, type InspectedSegment, type InspectedSnapshot } from '@zkl/log-store';
-import { isFollowFolder } from '../backup/follow-files.js';
+import { isFollowFolder } from '../backup/continuous-backup-file-names.js';
 import { EXIT_CODES, ServerError } from '../base/errors/server-error.js';
 import { formatTable } from './format-table.js';
-import { inspectFollowFolder } from './inspect-follow.js';
+import { inspectFollowFolder } from './inspect-continuous-backup.js';
 import { describeMemberList, recordPrinter } from './inspect-records.js';
 
 /**

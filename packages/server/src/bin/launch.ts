@@ -5,7 +5,7 @@
  * Node.js API that the server uses, and only then imports the server.
  */
 import zlib from 'node:zlib';
-import { provideToBase64 } from './to-base64.js';
+import { provideToBase64 } from './to-base64-polyfill.js';
 
 if (typeof zlib.crc32 === 'function') {
   provideToBase64();

@@ -1,5 +1,5 @@
 import { Option, type Command } from 'commander';
-import { rewriteCommandHint } from '../base/command-line/command-hints.js';
+import { rewriteCommandHint } from '../base/command-line/rewrite-command-hints.js';
 import { describeOptions, variableOf, type OptionDescription } from '../options/describe-options.js';
 import { loadOptions, type LoadedOptions } from '../options/load-options.js';
 import { optionWarnings } from '../options/option-warnings.js';

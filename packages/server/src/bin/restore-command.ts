@@ -1,7 +1,7 @@
 import { basename } from 'node:path';
 import { Option, type Command } from 'commander';
-import { rewriteCommandHint } from '../base/command-line/command-hints.js';
-import { idsOf } from '../options/members.js';
+import { rewriteCommandHint } from '../base/command-line/rewrite-command-hints.js';
+import { idsOf } from '../options/parse-member-addresses.js';
 import type { ServerOptions } from '../options/resolve-options.js';
 import { importZooKeeper, restore } from '../restore-server.js';
 import { STANDARD_INPUT } from '../backup/frames.js';

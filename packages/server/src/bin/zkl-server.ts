@@ -6,11 +6,11 @@
  */
 import { nudgeThreadPool } from '@zkl/log-store/internal';
 import { Command } from 'commander';
-import { rewriteCommandHint } from '../base/command-line/command-hints.js';
+import { rewriteCommandHint } from '../base/command-line/rewrite-command-hints.js';
 import { requireNode } from '../base/process/require-nodejs.js';
 import { VERSION } from '../base/version.js';
 import { tuneV8 } from './tune-v8.js';
-import { addChartCommands } from './chart-commands.js';
+import { addChartCommands } from './helm-restore-commands.js';
 import { addConfigCommands } from './config-command.js';
 import { addInspectCommand } from './inspect-command.js';
 import { addPolicyCommands } from './policy-command.js';

@@ -10,7 +10,7 @@ import { composeMetrics } from './compose-metrics.js';
 import { composeReplica } from './compose-replica.js';
 import { Coordination } from '../coordination/coordination.js';
 import { LoopStalls } from '../metrics/loop-stalls.js';
-import { EventMetrics } from '../metrics/event-metrics.js';
+import { EventMetrics } from '../metrics/counters-and-histograms.js';
 import { logSlowWrites } from '../metrics/log-slow-writes.js';
 import { WatchLag } from '../metrics/watch-lag.js';
 import { directoryFaultOf } from '../replica/missing-data-files.js';

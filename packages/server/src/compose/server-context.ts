@@ -1,10 +1,10 @@
 import type { LogStore } from '@zkl/consensus';
 import type { Logger } from '../base/logging/logger.js';
 import type { ReloadState } from '../base/files/watched-files.js';
-import type { Owners } from '../coordination/client-limits/owners.js';
+import type { Owners } from '../coordination/client-limits/per-owner-accounting.js';
 import type { LoopStalls } from '../metrics/loop-stalls.js';
-import type { EventMetrics } from '../metrics/event-metrics.js';
-import type { MemberAddress } from '../options/members.js';
+import type { EventMetrics } from '../metrics/counters-and-histograms.js';
+import type { MemberAddress } from '../options/parse-member-addresses.js';
 import type { ServerOptions } from '../options/resolve-options.js';
 import type { PeerSecurity } from '../peer/connection/peer-security.js';
 import type { StateMemory } from '../replica/digests/digest-checker.js';

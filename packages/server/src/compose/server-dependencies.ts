@@ -5,17 +5,17 @@ import type { Result, ZnodeStateMachine } from '@zkl/state-machine';
 import type { Telemetry } from '@zkl/wire';
 import type { DigestCheckerDependencies } from '../replica/digests/digest-checker.js';
 import type { AdminSource } from '../api/admin/admin-port.js';
-import type { RpcCalls } from '../api/rpc/rpc-calls.js';
+import type { RpcCalls } from '../api/rpc/rpc-call-dispatch.js';
 import type { ZooKeeperModule } from '../api/zookeeper/zookeeper-port.js';
 import type { Logger } from '../base/logging/logger.js';
-import type { MemberAddress, Members } from '../options/members.js';
+import type { MemberAddress, Members } from '../options/parse-member-addresses.js';
 import type { ServerOptions } from '../options/resolve-options.js';
 import type { PeerAddress } from '../peer/connection/dial.js';
 import type { HandshakeHooks } from '../peer/connection/handshake.js';
 import { memberLookup } from '../peer/connection/member-lookup.js';
 import type { TcpPeerTransportOptions } from '../peer/transport-options.js';
 import type { SharedPortOptions } from '../api/port/shared-port.js';
-import type { ServerBounds } from '../coordination/server-bounds.js';
+import type { ServerBounds } from '../coordination/internal-tuning-limits.js';
 
 type WitnessUse = DigestCheckerDependencies['witness'];
 

@@ -1,6 +1,6 @@
 import { create } from '@bufbuild/protobuf';
 import { DiagnosticsSchema, type Diagnostics, type Refusal } from '@zkl/protocol';
-import { LatestResult } from '../base/latest-result.js';
+import { LatestResult } from '../base/cached-computation.js';
 import { diskSpaceOf } from '../metrics/disk-metrics.js';
 import { mayHaveDiverged } from '../replica/digests/digest-checker.js';
 import { directoryFaultOf } from '../replica/missing-data-files.js';

@@ -5,7 +5,7 @@ import { deferred, type Deferred } from '../base/deferred.js';
 import { silentLogger, type Logger } from '../base/logging/logger.js';
 import { ServerError } from '../base/errors/server-error.js';
 import { toServerError } from '../base/errors/to-server-error.js';
-import type { MemberAddress, Members } from '../options/members.js';
+import type { MemberAddress, Members } from '../options/parse-member-addresses.js';
 import type { ServerOptions } from '../options/resolve-options.js';
 import { LeaveError } from '../replica/leave-cluster.js';
 import type { ResyncOptions } from '../replica/resync.js';

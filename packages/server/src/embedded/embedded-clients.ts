@@ -1,6 +1,6 @@
 import type { Client, NodeClientOptions } from '@zkl/client-sdk';
 import { ServerError } from '../base/errors/server-error.js';
-import { formatAddress, type MemberAddress, type Members } from '../options/members.js';
+import { formatAddress, type MemberAddress, type Members } from '../options/parse-member-addresses.js';
 import type { ServerOptions } from '../options/resolve-options.js';
 import { autoAuthorityOf } from '../security/tls/auto-certificates.js';
 import type { Drain } from '@zkl/client-sdk/internal';

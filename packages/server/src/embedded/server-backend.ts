@@ -6,7 +6,7 @@
  */
 import type { ServerStatus } from '../api/services/cluster-service.js';
 import type { ServerError } from '../base/errors/server-error.js';
-import type { MemberAddress, Members } from '../options/members.js';
+import type { MemberAddress, Members } from '../options/parse-member-addresses.js';
 import type { ServerOptions } from '../options/resolve-options.js';
 import type { ResyncOptions } from '../replica/resync.js';
 

@@ -2,7 +2,7 @@ import { compareZxid, formatZxid, ZXID_ZERO, type NodeStatus } from '@zkl/consen
 import { servesConsole } from '../api/http/console-route.js';
 import { VERSION } from '../base/version.js';
 import { ownUrl } from '../embedded/embedded-clients.js';
-import { formatAddress, isLoopback, type Members } from '../options/members.js';
+import { formatAddress, isLoopback, type Members } from '../options/parse-member-addresses.js';
 import { autoAuthorityOf } from '../security/tls/auto-certificates.js';
 import type { ServerContext } from '../compose/server-context.js';
 

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { silentLogger } from '../base/logging/logger.js';
 import { obtainServerId } from './obtain-server-id.js';
-import { formatAddress } from '../options/members.js';
+import { formatAddress } from '../options/parse-member-addresses.js';
 import { resolveOptions } from '../options/resolve-options.js';
 import type { MemberReply } from '../peer/messages/member-request.js';
 import type { ServerDependencies } from '../compose/server-dependencies.js';

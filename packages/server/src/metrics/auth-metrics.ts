@@ -1,6 +1,6 @@
 import { Counter, Gauge, type Registry } from 'prom-client';
 import type { PolicyStatus } from '../security/auth/policy-status.js';
-import type { RefusalCount } from '../security/auth/refusals.js';
+import type { RefusalCount } from '../security/auth/denied-call-tracker.js';
 
 /** The state from which the authorization metrics are read. */
 export interface AuthMetricsSource {

@@ -6,7 +6,7 @@
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import type { Client, JobProblem, MultiReadItem, Stat as ClientStat } from '@zkl/client-sdk';
 import type { Stat, ZnodeStateMachine } from '@zkl/state-machine';
-import { isDiscardedRead } from '../base/errors/snapshot-load-failure.js';
+import { isDiscardedRead } from '../base/errors/snapshot-still-loading.js';
 import { zxidToBigint } from '../base/zxid-codec.js';
 
 /** How long a count blocks the event loop at once. Its last step may exceed that. */

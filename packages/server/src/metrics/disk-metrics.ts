@@ -1,7 +1,7 @@
 import type { StatsFs } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import { Gauge, type Registry } from 'prom-client';
-import { LatestResult } from '../base/latest-result.js';
+import { LatestResult } from '../base/cached-computation.js';
 
 /** The free space and the total size of a file system. */
 export interface DiskSpace {

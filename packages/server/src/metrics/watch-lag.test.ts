@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import type { Owner } from '../coordination/client-limits/owners.js';
+import type { Owner } from '../coordination/client-limits/per-owner-accounting.js';
 import type { Watcher } from '../coordination/watch/watcher.js';
 import { WatchLag } from './watch-lag.js';
 

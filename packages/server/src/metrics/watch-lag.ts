@@ -1,5 +1,5 @@
 import { ChangeView, type ChangeHistory } from '@zkl/state-machine';
-import type { Owner } from '../coordination/client-limits/owners.js';
+import type { Owner } from '../coordination/client-limits/per-owner-accounting.js';
 import type { Watcher } from '../coordination/watch/watcher.js';
 
 /** Events lag if the oldest has waited this long. */

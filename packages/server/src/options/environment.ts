@@ -1,6 +1,6 @@
 import { RESTARTS_AS_EXISTING_VARIABLE } from '../base/process/launcher-variables.js';
 import { describeOptions, variableOf, type OptionDescription } from './describe-options.js';
-import { hasFiles } from './existing-path.js';
+import { hasFiles } from './path-content-and-identity.js';
 import { OptionError, type OptionProblem } from './option-error.js';
 import { similarName } from './similar-name.js';
 

@@ -1,5 +1,11 @@
 import { MEMBERS_MAX } from '@zkl/consensus';
-import { formatAddress, parseListedAddress, parseMembers, type MemberAddress, type Members } from './members.js';
+import {
+  formatAddress,
+  parseListedAddress,
+  parseMembers,
+  type MemberAddress,
+  type Members,
+} from './parse-member-addresses.js';
 import { boolean, parsed } from './option-kinds.js';
 
 /** The options that name the cluster's servers, and this server's place among them. */

@@ -6,9 +6,9 @@ import { checkAliases, mergeAliases } from './aliases.js';
 import { optionsSchema, type OrHostname, type ParsedOptions, type ServerOptionsInput } from './define-options.js';
 import { describeOptions } from './describe-options.js';
 import { isWildcard } from './member-options.js';
-import { formatAddress, isLoopback, memberAt, type MemberAddress, type Members } from './members.js';
+import { formatAddress, isLoopback, memberAt, type MemberAddress, type Members } from './parse-member-addresses.js';
 import { OptionError, type OptionProblem } from './option-error.js';
-import { ownMember } from './own-member.js';
+import { ownMember } from './member-by-hostname.js';
 import { settleTls, tlsContradiction, type TlsOptions } from './tls-options.js';
 
 /** The validated options that a server runs with, with all defaults filled in. */

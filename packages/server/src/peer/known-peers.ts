@@ -1,6 +1,6 @@
 import { compareZxid, ZXID_ZERO, type ServerId, type Zxid } from '@zkl/consensus';
 import { isWildcard } from '../options/member-options.js';
-import { formatAddress, parseAddress, type MemberAddress } from '../options/members.js';
+import { formatAddress, parseAddress, type MemberAddress } from '../options/parse-member-addresses.js';
 import type { PeerAddress } from './connection/dial.js';
 import { describeFormerOwner, isFormerOwner } from './reassigned-id.js';
 import type { HandshakeInfo } from './messages/handshake-info.js';

@@ -1,6 +1,6 @@
 import type { ServerId } from '@zkl/consensus';
 import type { Logger } from '../base/logging/logger.js';
-import type { MemberAddress } from '../options/members.js';
+import type { MemberAddress } from '../options/parse-member-addresses.js';
 import type { PeerAddress } from './connection/dial.js';
 import type { HandshakeHooks } from './connection/handshake.js';
 import type { PeerLimits } from './peer-limits.js';

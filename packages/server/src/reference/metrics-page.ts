@@ -1,4 +1,4 @@
-import { EventMetrics } from '../metrics/event-metrics.js';
+import { EventMetrics } from '../metrics/counters-and-histograms.js';
 import { ServerMetrics } from '../metrics/metrics.js';
 import { idleMetrics } from './idle-metrics.js';
 import { markdownTable } from './markdown-table.js';

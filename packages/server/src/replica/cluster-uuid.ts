@@ -1,5 +1,5 @@
 import { HISTORY_ID_BYTES } from '@zkl/wire';
-import { rejected, type Failure } from '../base/errors/failure.js';
+import { rejected, type Failure } from '../base/errors/request-failure.js';
 import { hexOf } from './generate-ids.js';
 
 /**

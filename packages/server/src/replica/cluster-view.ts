@@ -1,7 +1,7 @@
 import { create } from '@bufbuild/protobuf';
 import type { Member, NodeStatus, ServerId, Status } from '@zkl/consensus';
 import { MemberEndpointSchema, type MemberEndpoint } from '@zkl/protocol';
-import { rejected, type Failure } from '../base/errors/failure.js';
+import { rejected, type Failure } from '../base/errors/request-failure.js';
 import { uuidMismatchFailure, NO_CLUSTER_UUID, type ClusterUuids } from './cluster-uuid.js';
 import { diskFailureOf, type DiskStatus } from './disk-failure.js';
 

@@ -6,7 +6,7 @@ import type { ClusterIdentity } from './identity/cluster-identity.js';
 import type { ForeignData } from './identity/foreign-data.js';
 import type { FeatureLevels } from './feature-levels/feature-levels.js';
 import type { DataIncarnations } from './members/data-incarnations.js';
-import type { Protections } from './members/required-protections.js';
+import type { Protections } from './members/security-downgrade-guard.js';
 
 interface HandshakeParts {
   readonly identity: ClusterIdentity;

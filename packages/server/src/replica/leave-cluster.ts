@@ -1,5 +1,5 @@
 import { ERROR_CODES, type ErrorCode } from '@zkl/wire';
-import type { Failure } from '../base/errors/failure.js';
+import type { Failure } from '../base/errors/request-failure.js';
 import type { Replica } from './replica.js';
 
 /** The error with which `ZklServer.leave` rejects. The call can always be repeated. */

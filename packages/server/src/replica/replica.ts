@@ -9,13 +9,13 @@ import type { ConsensusNode } from '@zkl/consensus';
 import type { ChangeHistory, Result, ZnodeStateMachine } from '@zkl/state-machine';
 import type { TcpPeerTransport } from '../peer/tcp-peer-transport.js';
 import type { ClusterView } from './cluster-view.js';
-import type { DigestedState } from './digests/digested-state.js';
+import type { DigestedState } from './digests/digested-state-machine.js';
 import type { ClusterIdentity } from './identity/cluster-identity.js';
 import type { FeatureLevels } from './feature-levels/feature-levels.js';
 import type { LevelGate } from './feature-levels/level-gate.js';
 import type { MemberComponents } from './members/compose-members.js';
 import type { Membership } from './membership.js';
-import type { Protections } from './members/required-protections.js';
+import type { Protections } from './members/security-downgrade-guard.js';
 
 /** What the replica layer offers to the layers above it. */
 export interface Replica {

@@ -6,9 +6,9 @@ import { ZklServer } from '../zkl-server.js';
 import { adaptLogger } from '../base/logging/application-logger.js';
 
 export type { CreateServerOptions } from '../create-server.js';
-export { refusalOf, type CallAnswer, type RpcCalls } from '../api/rpc/rpc-calls.js';
+export { refusalOf, type CallAnswer, type RpcCalls } from '../api/rpc/rpc-call-dispatch.js';
 export type { RpcStream, RpcStreamEvents } from '../api/rpc/rpc-stream.js';
-export type { ServerBounds } from '../coordination/server-bounds.js';
+export type { ServerBounds } from '../coordination/internal-tuning-limits.js';
 export type { ServerOptions } from '../options/resolve-options.js';
 export type { OtherListener } from '../api/port/shared-port.js';
 export type { ServerStatus } from '../api/services/cluster-service.js';

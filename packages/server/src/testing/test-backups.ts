@@ -6,7 +6,7 @@ import { endOf, joinOperations, ZXID_ZERO, type Block, type Zxid } from '@zkl/co
 import { ZnodeStateMachine } from '@zkl/state-machine';
 import { encodeCommand, type Command } from '@zkl/wire';
 import { encodeBackup } from '../backup/backup-file.js';
-import { followPath } from '../backup/follow-files.js';
+import { followPath } from '../backup/continuous-backup-file-names.js';
 import { FRAME, FrameWriter, openingOf } from '../backup/frames.js';
 import { encodeHead, type BackupHead, type LogHeader } from '../backup/headers.js';
 import { joinRecords } from '../backup/records.js';

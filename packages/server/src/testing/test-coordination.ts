@@ -4,10 +4,10 @@ import { encodeCommand, type Command, type CommandTags, type Result } from '@zkl
 import { silentLogger, type Logger } from '../base/logging/logger.js';
 import { composeReplica } from '../compose/compose-replica.js';
 import { Coordination } from '../coordination/coordination.js';
-import { Owners, type Amounts } from '../coordination/client-limits/owners.js';
-import type { ServerBounds } from '../coordination/server-bounds.js';
+import { Owners, type Amounts } from '../coordination/client-limits/per-owner-accounting.js';
+import type { ServerBounds } from '../coordination/internal-tuning-limits.js';
 import { secretHashOf } from '../coordination/session/session-access.js';
-import type { Propose } from '../coordination/session/session-endings.js';
+import type { Propose } from '../coordination/session/stepwise-session-close.js';
 import { OperationCounts } from '../coordination/stream/operation-counts.js';
 import { LoopStalls } from '../metrics/loop-stalls.js';
 import { resolveOptions } from '../options/resolve-options.js';

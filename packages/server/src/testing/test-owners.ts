@@ -1,5 +1,5 @@
 import { silentLogger, type Logger } from '../base/logging/logger.js';
-import { Owners, type Amounts, type Owner } from '../coordination/client-limits/owners.js';
+import { Owners, type Amounts, type Owner } from '../coordination/client-limits/per-owner-accounting.js';
 
 /** A table of owners for tests, and the fields of the warnings that it logs. */
 export function testOwners(max: Partial<Amounts>): {

@@ -4,7 +4,7 @@ import { ANYONE } from '../security/auth/caller.js';
 import type { Trust } from '../security/auth/identify-caller.js';
 import { Permit } from '../security/auth/permit.js';
 import { Policy } from '../security/auth/policy.js';
-import { Refusals } from '../security/auth/refusals.js';
+import { Refusals } from '../security/auth/denied-call-tracker.js';
 import type { PathRight } from '../security/auth/rights.js';
 import { readToken } from '../security/auth/bearer-tokens.js';
 

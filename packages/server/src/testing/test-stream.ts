@@ -7,7 +7,7 @@ import {
   type Reply,
   type StreamOperation,
 } from '@zkl/wire';
-import type { Failure } from '../base/errors/failure.js';
+import type { Failure } from '../base/errors/request-failure.js';
 import { SessionStream } from '../coordination/stream/session-stream.js';
 import { STREAM_LAYOUT, type StreamHello } from '../coordination/stream/stream-attachment.js';
 import type { StepLeader, StreamPort, StreamStep, StreamWelcome } from '../coordination/stream/stream-output.js';

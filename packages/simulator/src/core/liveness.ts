@@ -1,8 +1,8 @@
 import { PermanentFaults, type PermanentFaultContext } from '../shared/liveness/permanent-faults.js';
-import { Scenes } from '../shared/liveness/scenes.js';
+import { Scenes } from '../shared/liveness/scripted-fault-scenes.js';
 import type { Scene } from '../shared/liveness/settings.js';
-import { expectSteadyService, mayQueue, Progress, type Problem } from '../shared/liveness/steady-service.js';
-import type { Events } from '../shared/run-events.js';
+import { expectSteadyService, mayQueue, Progress, type Problem } from '../shared/liveness/expect-steady-service.js';
+import type { Events } from '../shared/drive-event-loop.js';
 import { UNITS_PER_TICK } from '../shared/ticks.js';
 import { Violation } from '../shared/violation.js';
 import type { VirtualNetwork } from '../shared/virtual-network.js';

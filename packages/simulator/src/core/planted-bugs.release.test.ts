@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { runSeed as runInLab } from '../core-entry.js';
-import { testPlantedBugs } from '../testing/test-level.js';
+import { testPlantedBugs } from '../testing/simulation-level-suite.js';
 import { CORE_LEVEL, runMany } from './simulation-level.js';
 
 testPlantedBugs(CORE_LEVEL);

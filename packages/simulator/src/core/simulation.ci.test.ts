@@ -1,7 +1,7 @@
 import { firstSeed } from '@zkl/dev-tools/seeds';
 import { expect, it } from 'vitest';
 import { describeAgain } from '../shared/report.js';
-import { testLevel } from '../testing/test-level.js';
+import { testLevel } from '../testing/simulation-level-suite.js';
 import { CORE_LEVEL, runMany } from './simulation-level.js';
 import { drawSettings } from './settings.js';
 

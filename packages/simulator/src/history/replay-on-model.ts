@@ -2,8 +2,8 @@ import { compareShown, compareSnapshot, performAndCompare, performSeen } from '.
 import type { Component } from './independent-components.js';
 import { isInScope } from './watch-scope.js';
 import { describeRecord } from './describe-record.js';
-import type { KnownZxids } from './known-zxids.js';
-import type { Placement } from './place-observations.js';
+import type { KnownZxids } from './highest-zxid-timeline.js';
+import type { Placement } from './infer-write-zxids.js';
 import {
   formatZxidNumber,
   isAnswered,
@@ -15,7 +15,7 @@ import {
   type WriteCall,
 } from './record.js';
 import type { ScopeSnapshot } from './scope-snapshot.js';
-import { mayWrite, shownWrites, type ShownWrite } from './known-write-zxids.js';
+import { mayWrite, shownWrites, type ShownWrite } from './writes-revealed-by-stats.js';
 import { touchedBy } from './touched-keys.js';
 import { parentOf, TreeModel, type ModelChange } from './tree-model.js';
 

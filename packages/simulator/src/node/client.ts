@@ -7,8 +7,8 @@ import type { Call } from '../history/record.js';
 import { keyOf } from '../shared/zxid-key.js';
 import { submitRead, submitWrite, type ReadAnswer, type WriteAnswer } from './request-handling.js';
 import type { NodeSettings } from './settings.js';
-import { drawOperation, answeredRead, answeredWrite, type Plan } from './operation-plan.js';
-import type { ServerRun } from './server-run.js';
+import { drawOperation, answeredRead, answeredWrite, type Plan } from './draw-client-call.js';
+import type { ServerRun } from './server-process.js';
 import type { NodeServer } from './server.js';
 
 export interface ClientContext {

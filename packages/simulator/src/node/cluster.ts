@@ -7,14 +7,14 @@ import type { Call } from '../history/record.js';
 import { SimulatedCluster } from '../shared/cluster.js';
 import { CommittedLog } from '../shared/committed-log.js';
 import type { Print } from '../shared/simulation-level.js';
-import type { Events } from '../shared/run-events.js';
+import type { Events } from '../shared/drive-event-loop.js';
 import { VirtualNetwork } from '../shared/virtual-network.js';
 import type { NodeChecker, NodeCheckerFactory, NodeView } from './checker.js';
 import { NodeFaults } from './faults.js';
 import type { NodeSettings } from './settings.js';
-import { createPlan, readPlan, registerWritePlan, type Plan } from './operation-plan.js';
+import { createPlan, readPlan, registerWritePlan, type Plan } from './draw-client-call.js';
 import { NodeClient } from './client.js';
-import { Operator } from './operator.js';
+import { Operator } from './membership-operator.js';
 import { describeVoters, NodeServer, type ServerContext } from './server.js';
 import { SnapshotStream } from './snapshot-stream.js';
 

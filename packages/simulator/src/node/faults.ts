@@ -1,6 +1,6 @@
 import { UNITS_PER_TICK } from '../shared/ticks.js';
 import { corruptHardState, corruptSomeFile } from './disk-faults.js';
-import type { Operator } from './operator.js';
+import type { Operator } from './membership-operator.js';
 import type { NodeFaultWeights, NodeSettings } from './settings.js';
 import type { NodeServer } from './server.js';
 import type { Link } from '../shared/faults.js';

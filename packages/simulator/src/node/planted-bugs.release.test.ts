@@ -1,4 +1,4 @@
-import { testPlantedBugs } from '../testing/test-level.js';
+import { testPlantedBugs } from '../testing/simulation-level-suite.js';
 import { NODE_LEVEL } from './simulation-level.js';
 
 testPlantedBugs(NODE_LEVEL);

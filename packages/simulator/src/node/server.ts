@@ -14,9 +14,9 @@ import type { DiskOperation } from '@zkl/log-store';
 import type { Result } from '@zkl/state-machine';
 import type { Trace } from '../shared/trace.js';
 import { Violation } from '../shared/violation.js';
-import { DurableLog } from '../shared/durable-log.js';
+import { DurableLog } from '../shared/durability-tracker.js';
 import { MisdirectedWrite } from './misdirected-write.js';
-import { ServerRun, type RunServer, type RunContext } from './server-run.js';
+import { ServerRun, type RunServer, type RunContext } from './server-process.js';
 import { SimulatedDisk, type WriteOffsets } from '../shared/simulated-disk.js';
 
 /** The parts of the simulation that a server uses, and the events that it reports. */

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { testLevel } from '../testing/test-level.js';
+import { testLevel } from '../testing/simulation-level-suite.js';
 import { NODE_LEVEL, runNodeSeed } from './simulation-level.js';
 
 testLevel(NODE_LEVEL, {

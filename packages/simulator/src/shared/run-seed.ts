@@ -1,6 +1,6 @@
 import { switchPlantedBugs } from './planted-switches.js';
 import type { CommonSettings, DrawOptions, Level, Outcome, Print, Run, SeedRunner } from './simulation-level.js';
-import { runEvents, runEventsAtOnce } from './run-events.js';
+import { runEvents, runEventsAtOnce } from './drive-event-loop.js';
 
 export interface RunOptions<S> extends DrawOptions<S> {
   readonly print?: Print | undefined;

@@ -1,5 +1,5 @@
 import type { PlantedBug } from './planted-bug.js';
-import type { Events } from './run-events.js';
+import type { Events } from './drive-event-loop.js';
 import type { HistoryRecord } from '../history/record.js';
 import type { Trace } from './trace.js';
 

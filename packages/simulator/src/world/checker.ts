@@ -11,7 +11,7 @@ import type {
   WorkerRecord,
 } from './checker-records.js';
 import type { WorldHistory } from './client-history.js';
-import type { MemberLists } from './member-lists.js';
+import type { MemberLists } from './member-list-tracker.js';
 import type { WorldServer } from './server.js';
 import type { ZooKeeperChecker } from './zookeeper-records.js';
 

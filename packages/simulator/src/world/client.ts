@@ -11,7 +11,7 @@ import type { WatchStep } from '@zkl/client-sdk';
 import { CLIENTS_FROM, type Party, type WorldNetwork } from './network.js';
 import type { WorldHistory } from './client-history.js';
 import { KnownAddresses } from './known-addresses.js';
-import { addressOf } from './shared-options.js';
+import { addressOf } from './common-server-options.js';
 import type { WorldSettings } from './settings.js';
 import { plantInChannel } from './planted-channel.js';
 import { SuspendableProcess } from './suspendable-process.js';

@@ -2,7 +2,7 @@ import { UNITS_PER_MS } from '@zkl/testing/virtual-time';
 import { ProcessFaults, type ProcessFault, type ProcessFaultContext } from '../shared/process-faults.js';
 import type { Link } from '../shared/faults.js';
 import type { SessionRecord } from './checker-records.js';
-import type { ClientProgram } from './client-program.js';
+import type { ClientProgram } from './client-process-interface.js';
 import { CLIENTS_FROM, type Party, type Wire, type WorldNetwork } from './network.js';
 import type { Machines } from './members/machines.js';
 import type { WorldServer } from './server.js';

@@ -9,7 +9,7 @@ import type { WorldMembers } from './members/world-members.js';
 import type { WorldNetwork } from './network.js';
 import type { WorldServer } from './server.js';
 import type { OperatorError, WorldSettings } from './settings.js';
-import type { Misconfiguration } from './shared-options.js';
+import type { Misconfiguration } from './common-server-options.js';
 import type { WorldReleases } from './upgrades.js';
 
 export interface OperatorErrorContext {

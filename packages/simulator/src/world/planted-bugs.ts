@@ -1,7 +1,7 @@
 import { UNITS_PER_MS } from '@zkl/testing/virtual-time';
 import { PLANTED_LIVENESS_BUGS } from '../shared/liveness/planted-bugs.js';
 import type { PlantedBug } from '../shared/planted-bug.js';
-import { USUAL_BOUNDS } from './random-limits.js';
+import { USUAL_BOUNDS } from './random-buffer-limits.js';
 import { only, type WorldSettings } from './settings.js';
 import type { ZooKeeperSettings } from './zookeeper-settings.js';
 

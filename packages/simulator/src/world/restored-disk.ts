@@ -4,7 +4,7 @@ import { bootstrapRestoredData, resolveOptions } from '@zkl/server/testing';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
 import type { Random } from '@zkl/testing/virtual-time';
 import type { WorldSettings } from './settings.js';
-import { sharedOptions } from './shared-options.js';
+import { sharedOptions } from './common-server-options.js';
 
 interface Restore {
   readonly serverId: ServerId;

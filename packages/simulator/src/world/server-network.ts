@@ -1,9 +1,9 @@
 import type { Socket } from 'node:net';
 import type { ServerDependencies } from '@zkl/server/testing';
 import type { VirtualProcess } from '@zkl/testing/virtual-time';
-import { hostOf, PORT } from './shared-options.js';
+import { hostOf, PORT } from './common-server-options.js';
 import { SimulatedSocket } from './simulated-socket.js';
-import type { WorldBounds } from './random-limits.js';
+import type { WorldBounds } from './random-buffer-limits.js';
 import type { Party, WorldNetwork } from './network.js';
 
 /** A process that uses TCP sockets: a server or a ZooKeeper client. */

@@ -4,7 +4,7 @@ import type { CreateServerOptions } from '@zkl/server/testing';
 import type { Trace } from '../shared/trace.js';
 import { placementOptions, type Placement } from './member-options.js';
 import type { WorldServerContext } from './server-context.js';
-import { sharedOptions, type Misconfiguration } from './shared-options.js';
+import { sharedOptions, type Misconfiguration } from './common-server-options.js';
 
 interface ConfiguredServer {
   readonly id: number;

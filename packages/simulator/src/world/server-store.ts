@@ -1,7 +1,7 @@
 import { FileLogStore } from '@zkl/log-store';
 import type { Random } from '@zkl/testing/virtual-time';
 import type { SimulatedDisk } from '../shared/simulated-disk.js';
-import { WatchedLogStore, type LogStoreEvents } from '../shared/watched-log-store.js';
+import { WatchedLogStore, type LogStoreEvents } from '../shared/observed-log-store.js';
 import { plantInStore } from './planted-identity.js';
 import { PRESENT_RELEASE, PreviousReleaseStore } from './simulated-releases.js';
 import type { WorldSettings } from './settings.js';

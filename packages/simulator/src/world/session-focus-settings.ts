@@ -9,7 +9,7 @@
  * - A slow client (seeds 19, 39, 59 and so on): see `slow-client.ts`.
  */
 import { Random, UNITS_PER_MS } from '@zkl/testing/virtual-time';
-import { USUAL_BOUNDS } from './random-limits.js';
+import { USUAL_BOUNDS } from './random-buffer-limits.js';
 import { drawWorldSettings, only, type DrawWorldOptions, type WorldFocus, type WorldSettings } from './settings.js';
 
 /** Of this many consecutive seeds, one has each focus. */

@@ -1,6 +1,6 @@
 import { EventEmitter } from 'node:events';
 import type { VirtualProcess } from '@zkl/testing/virtual-time';
-import type { WorldBounds } from './random-limits.js';
+import type { WorldBounds } from './random-buffer-limits.js';
 import type { Party, Wire, WireEnd, WorldNetwork } from './network.js';
 
 /** The sizes of a socket's send buffer and receive buffer. */

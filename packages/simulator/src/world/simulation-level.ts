@@ -7,7 +7,7 @@ import { runMany, type RunManyOptions, type Totals } from '../shared/run-many.js
 import { runSeed, type RunOptions, type RunResult } from '../shared/run-seed.js';
 import { ALL_WORLD_CHECKERS } from './checkers/all-checkers.js';
 import { PLANTED_WORLD_BUGS } from './planted-bugs.js';
-import { USUAL_BOUNDS } from './random-limits.js';
+import { USUAL_BOUNDS } from './random-buffer-limits.js';
 import type { CallRecord } from './checker-records.js';
 import { drawWithFocus } from './session-focus-settings.js';
 import type { WorldSettings } from './settings.js';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { describeAgain } from '../shared/report.js';
-import { testLevel } from '../testing/test-level.js';
+import { testLevel } from '../testing/simulation-level-suite.js';
 import { seedsOf } from './session-focus-settings.js';
 import { runWorldSeed, WORLD_LEVEL, type RunWorldOptions } from './simulation-level.js';
 

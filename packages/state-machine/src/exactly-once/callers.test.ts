@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import { asCaller, encodeCommand, tagOf, type Result } from '@zkl/wire';
 import { expect, it } from 'vitest';
-import { bytesOf, Feeder } from '../testing/blocks.js';
+import { bytesOf, Feeder } from '../testing/block-feeder.js';
 import { ZnodeStateMachine, type ZnodeStateMachineOptions } from '../znode-state-machine.js';
 
 const SET = { kind: 'set', path: '/', data: null, expectedVersion: -1 } as const;

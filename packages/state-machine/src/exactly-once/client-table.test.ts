@@ -3,7 +3,7 @@ import { seedRange } from '@zkl/dev-tools/seeds';
 import { expect, it } from 'vitest';
 import { CommandReader, encodeCommand, type Result, type WriteId } from '@zkl/wire';
 import { CLIENTS_DROPPED_PER_WRITE_MAX, DEFAULT_LIMITS } from '../limits.js';
-import { Feeder } from '../testing/blocks.js';
+import { Feeder } from '../testing/block-feeder.js';
 import { stream } from '../testing/dump.js';
 import { makeRandom } from '../testing/random.js';
 import { codeOf, set } from '../testing/shorthands.js';

@@ -3,7 +3,7 @@ import { Arena } from '../store/arena.js';
 import { finish, WordHasher, type DigestLanes } from '../store/hash.js';
 import { copyBytes } from '../store/node-table.js';
 import { Rows } from '../store/rows.js';
-import { NO_SLOT, SlotIndex } from '../store/slot-index.js';
+import { NO_SLOT, SlotIndex } from '../store/slot-hash-index.js';
 
 /** The fields of a row in the client table. Links are stored as slot + 1, and 0 means none. */
 const REF = 0;

@@ -17,7 +17,7 @@ import { assert } from '../assert.js';
 import { CLIENTS_DROPPED_PER_WRITE_MAX, STEADY_STEP_MS_MAX, type StateLimits } from '../limits.js';
 import { highWord, joinWords, lowWord } from '../store/node-fields.js';
 import { ReplyTable } from './reply-table.js';
-import { NO_SLOT } from '../store/slot-index.js';
+import { NO_SLOT } from '../store/slot-hash-index.js';
 import type { Moment } from '../store/znode-store.js';
 
 /** Once the stored replies exceed their limit, a client may still store this many small ones. */

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { Command } from '@zkl/wire';
-import { Feeder } from '../testing/blocks.js';
+import { Feeder } from '../testing/block-feeder.js';
 
 function read(path: string): Command {
   return { kind: 'transaction', compares: [], then: [{ kind: 'get', path }], else: [] };

@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { compareZxids, type Command, type TransactionOperation, type Zxid } from '@zkl/wire';
 import { ChangeHistory } from './change-history.js';
 import { ChangeView } from './change-view.js';
-import { bytesOf, Feeder } from '../testing/blocks.js';
+import { bytesOf, Feeder } from '../testing/block-feeder.js';
 import { stream } from '../testing/dump.js';
 import { makeRandom } from '../testing/random.js';
 import { create, get, set } from '../testing/shorthands.js';

@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream';
 import { expect, it } from 'vitest';
-import { Feeder } from '../testing/blocks.js';
+import { Feeder } from '../testing/block-feeder.js';
 import { removeAll, statOf } from '../testing/shorthands.js';
 import { ZnodeStateMachine } from '../znode-state-machine.js';
 import { ChangeHistory } from './change-history.js';

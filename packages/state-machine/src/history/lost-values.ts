@@ -1,5 +1,5 @@
 import { compareZxids, type Zxid } from '@zkl/wire';
-import { ELECTION_MARK } from '../election-mark.js';
+import { ELECTION_MARK } from '../election-parent-marker.js';
 import * as c from './change-fields.js';
 
 const SLOTS = 4_096;

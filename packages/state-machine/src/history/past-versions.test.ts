@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { asCaller, compareZxids, encodeCommand, LEVEL_OF_CALLERS, type Command, type Zxid } from '@zkl/wire';
-import { bytesOf, Feeder } from '../testing/blocks.js';
+import { bytesOf, Feeder } from '../testing/block-feeder.js';
 import { ChangeHistory, type ChangeHistoryOptions } from './change-history.js';
 import { ChangeView } from './change-view.js';
 import { pastVersions, type PastVersion, type PastVersionsOptions } from './past-versions.js';

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 import type { Command } from '@zkl/wire';
-import { Feeder } from '../testing/blocks.js';
+import { Feeder } from '../testing/block-feeder.js';
 import { ChangeHistory } from './change-history.js';
 import { ChangeView } from './change-view.js';
 

@@ -1,6 +1,6 @@
 import { firstSeed } from '@zkl/dev-tools/seeds';
 import { expect, it } from 'vitest';
-import { bytesOf } from '../testing/blocks.js';
+import { bytesOf } from '../testing/block-feeder.js';
 import { makeRandom } from '../testing/random.js';
 import { ChangeHistory, type DataBytes } from './change-history.js';
 import { ChangeView } from './change-view.js';

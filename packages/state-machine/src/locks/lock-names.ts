@@ -1,8 +1,8 @@
 import type { Stat } from '@zkl/wire';
 import { lockEntryOf, SEMAPHORE_ENTRY_DATA } from '@zkl/wire/internal';
 import { isAssignment, WORKERS } from '../partition-assignment-mark.js';
-import { ELECTION_MARK } from '../election-mark.js';
-import type { ExistsAnswer, NodeAnswer, ReadError } from '../read-answers.js';
+import { ELECTION_MARK } from '../election-parent-marker.js';
+import type { ExistsAnswer, NodeAnswer, ReadError } from '../read-result-types.js';
 import { kindOfPrefix, PERMIT_KIND, PERMIT_WAITER_KIND, type LockKind } from './lock-kinds.js';
 import type { LockQueue } from './lock-queue.js';
 

@@ -1,8 +1,8 @@
 import { PATH_BYTES_MAX, writeUtf8 } from '@zkl/wire';
 import { COUNT_NODES_MAX } from '../limits.js';
-import type { CountAnswer, ReadError } from '../read-answers.js';
+import type { CountAnswer, ReadError } from '../read-result-types.js';
 import type { ColumnStore } from '../store/column-store.js';
-import type { ChangeTail, ReadSteps } from './change-tail.js';
+import type { ChangeTail, ReadSteps } from './incremental-read-changes.js';
 import { notFound, type TreeReader } from './tree-reader.js';
 import { walkSubtree } from './walk-subtree.js';
 

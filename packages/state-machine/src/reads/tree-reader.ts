@@ -7,8 +7,8 @@ import type {
   ExistsAnswer,
   NodeAnswer,
   ReadError,
-} from '../read-answers.js';
-import { NO_SLOT } from '../store/slot-index.js';
+} from '../read-result-types.js';
+import { NO_SLOT } from '../store/slot-hash-index.js';
 import type { ZnodeStore } from '../store/znode-store.js';
 
 /** The bytes that each child adds to the size of a page, in addition to its name and data. */

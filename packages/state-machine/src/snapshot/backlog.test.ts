@@ -1,6 +1,6 @@
 import { firstSeed } from '@zkl/dev-tools/seeds';
 import { expect, it } from 'vitest';
-import { Feeder } from '../testing/blocks.js';
+import { Feeder } from '../testing/block-feeder.js';
 import { stream } from '../testing/dump.js';
 import { makeRandom } from '../testing/random.js';
 import { check, create, removeAll } from '../testing/shorthands.js';

@@ -1,4 +1,4 @@
-import type { ArenaQueue } from '../store/arena-queue.js';
+import type { ArenaQueue } from '../store/snapshot-value-queue.js';
 import { WordHasher } from '../store/hash.js';
 import { copyBytes } from '../store/node-table.js';
 import { CHUNK_BYTES_MAX, FRAME_BYTES } from './snapshot-format.js';

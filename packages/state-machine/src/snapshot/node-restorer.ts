@@ -1,7 +1,7 @@
 import { MODE_CONTAINER, MODE_EPHEMERAL, MODE_TTL, PATH_BYTES_MAX, type ByteReader, type Quota } from '@zkl/wire';
 import type { ColumnStore } from '../store/column-store.js';
 import * as f from '../store/node-fields.js';
-import { NO_SLOT } from '../store/slot-index.js';
+import { NO_SLOT } from '../store/slot-hash-index.js';
 import { SnapshotDamagedError } from './snapshot-format.js';
 
 /** The maximum number of znode slots, so that a forged header cannot exhaust the memory. */

@@ -48,7 +48,7 @@ import {
 import { arePossible, pick, type ClusterRules } from '../writes/cluster-rules.js';
 import type { DigestLanes } from '../store/hash.js';
 import { SESSION_WORDS } from '../store/session-table.js';
-import { NO_SLOT } from '../store/slot-index.js';
+import { NO_SLOT } from '../store/slot-hash-index.js';
 import { State } from '../state.js';
 import { StoredAcl } from '../store/acl-table.js';
 

@@ -15,7 +15,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { ColumnStore } from '../store/column-store.js';
 import * as f from '../store/node-fields.js';
 import { SESSION_WORDS } from '../store/session-table.js';
-import { bytesOf, Feeder } from '../testing/blocks.js';
+import { bytesOf, Feeder } from '../testing/block-feeder.js';
 import { dump, stream } from '../testing/dump.js';
 import { create, removeAll } from '../testing/shorthands.js';
 import { ZnodeStateMachine } from '../znode-state-machine.js';

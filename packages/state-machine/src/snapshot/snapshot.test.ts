@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { DEFAULT_LIMITS } from '../limits.js';
 import { CHUNK_BYTES_MAX, SnapshotDamagedError } from './snapshot-format.js';
-import { Feeder, type Write } from '../testing/blocks.js';
+import { Feeder, type Write } from '../testing/block-feeder.js';
 import { dump, stream } from '../testing/dump.js';
 import { makeRandom } from '../testing/random.js';
 import { ZnodeStateMachine } from '../znode-state-machine.js';

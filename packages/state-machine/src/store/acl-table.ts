@@ -4,7 +4,7 @@ import { finish, WordHasher } from './hash.js';
 import * as f from './node-fields.js';
 import type { NodeTable } from './node-table.js';
 import { Rows } from './rows.js';
-import { NO_SLOT, SlotIndex } from './slot-index.js';
+import { NO_SLOT, SlotIndex } from './slot-hash-index.js';
 import { nextVersion } from './znode-store.js';
 
 /** Distinguishes the hash of an ACL from the hashes of other parts of the state. */

@@ -1,5 +1,5 @@
 import { assert } from '../assert.js';
-import { makeSlab, type Slab, SlabPool } from './slab-pool.js';
+import { makeSlab, type Slab, SlabPool } from './arena-slab-pool.js';
 
 /**
  * The address of an arena record: slab number << 17 | offset in the slab's units, as a uint32

@@ -11,14 +11,14 @@ import {
 } from '@zkl/wire';
 import { AclTable, type StoredAcl } from './acl-table.js';
 import { ChildOrder } from './child-order.js';
-import { CopyPool } from './copy-pool.js';
+import { CopyPool } from './small-copy-buffer.js';
 import { finish } from './hash.js';
 import * as f from './node-fields.js';
 import { ZnodeLifetimes } from './znode-lifetimes.js';
 import { NodeTable } from './node-table.js';
 import { QuotaTable } from './quota-table.js';
-import { assertSameSlot, type Journal, type RemovedNode } from './removed-node.js';
-import { NO_SLOT, SlotIndex } from './slot-index.js';
+import { assertSameSlot, type Journal, type RemovedNode } from './rollback-journal-types.js';
+import { NO_SLOT, SlotIndex } from './slot-hash-index.js';
 import { nextVersion, type Moment, type ZnodeStore } from './znode-store.js';
 
 const NO_BYTES = new Uint8Array(0);

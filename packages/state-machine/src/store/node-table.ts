@@ -1,5 +1,5 @@
 import { Arena } from './arena.js';
-import { ArenaQueue, FIRST_QUEUE_OWNER } from './arena-queue.js';
+import { ArenaQueue, FIRST_QUEUE_OWNER } from './snapshot-value-queue.js';
 import { WordHasher } from './hash.js';
 import {
   BIRTH,

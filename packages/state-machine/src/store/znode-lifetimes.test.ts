@@ -1,6 +1,6 @@
 import { MODE_CONTAINER, nameHash, type Zxid } from '@zkl/wire';
 import { expect, it } from 'vitest';
-import { bytesOf } from '../testing/blocks.js';
+import { bytesOf } from '../testing/block-feeder.js';
 import { ColumnStore } from './column-store.js';
 import * as f from './node-fields.js';
 

@@ -5,8 +5,8 @@ import { LifetimeTable } from './lifetime-table.js';
 import * as f from './node-fields.js';
 import type { NodeTable } from './node-table.js';
 import { SessionTable } from './session-table.js';
-import { NO_SLOT } from './slot-index.js';
-import type { TtlClock } from '../read-answers.js';
+import { NO_SLOT } from './slot-hash-index.js';
+import type { TtlClock } from '../read-result-types.js';
 import { TtlHeap } from './ttl-heap.js';
 
 /** The delay before an expired TTL znode that still has children is checked again. */

@@ -25,7 +25,7 @@ import {
   type Zxid,
 } from '@zkl/wire';
 import { CLIENTS_DROPPED_PER_WRITE_MAX, STEADY_STEP_MS_MAX, type StateLimits } from '../limits.js';
-import type { Write } from './blocks.js';
+import type { Write } from './block-feeder.js';
 
 interface ModelNode {
   data: Uint8Array | null;

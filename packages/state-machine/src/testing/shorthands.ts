@@ -1,6 +1,6 @@
 import type { OperationResult, Result, SessionId, Stat } from '@zkl/wire';
 import { ZnodeStateMachine } from '../znode-state-machine.js';
-import { bytesOf, Feeder } from './blocks.js';
+import { bytesOf, Feeder } from './block-feeder.js';
 import { stream } from './dump.js';
 
 /** Short helpers that build commands and inspect results in tests. */

@@ -2,7 +2,7 @@ import type { ClusterLimits, RuleCommand } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
 import { StateMachineFault } from '../assert.js';
 import { OtherLimitsError } from '../snapshot/snapshot-format.js';
-import { Feeder } from '../testing/blocks.js';
+import { Feeder } from '../testing/block-feeder.js';
 import { stream } from '../testing/dump.js';
 import { ZnodeStateMachine, type ZnodeStateMachineOptions } from '../znode-state-machine.js';
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Result } from '@zkl/wire';
-import { clockAt, Feeder } from '../testing/blocks.js';
+import { clockAt, Feeder } from '../testing/block-feeder.js';
 import { statOf, codesOf, isThere, create, remove, NOBODY } from '../testing/shorthands.js';
 
 describe('Create', () => {

@@ -17,7 +17,7 @@ import { describe, expect, it } from 'vitest';
 import { ChangeHistory } from '../history/change-history.js';
 import { ChangeView } from '../history/change-view.js';
 import { aclBytes } from '../store/acl-table.js';
-import { Feeder } from '../testing/blocks.js';
+import { Feeder } from '../testing/block-feeder.js';
 import { stream } from '../testing/dump.js';
 import { ZnodeStateMachine, type ZnodeStateMachineOptions } from '../znode-state-machine.js';
 

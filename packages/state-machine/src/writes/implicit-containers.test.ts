@@ -2,7 +2,7 @@ import { OPEN_ACL, type Command, type TransactionOperation } from '@zkl/wire';
 import { IMPLICIT_MARKER } from '@zkl/wire/internal';
 import { describe, expect, it } from 'vitest';
 import { ChangeHistory } from '../history/change-history.js';
-import { bytesOf, Feeder } from '../testing/blocks.js';
+import { bytesOf, Feeder } from '../testing/block-feeder.js';
 import { stream } from '../testing/dump.js';
 import { codeOf, create, digestAfter, get, isThere, remove, set } from '../testing/shorthands.js';
 

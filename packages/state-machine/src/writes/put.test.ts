@@ -1,6 +1,6 @@
 import type { PutCommand } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
-import { bytesOf, Feeder } from '../testing/blocks.js';
+import { bytesOf, Feeder } from '../testing/block-feeder.js';
 import { codeOf, set } from '../testing/shorthands.js';
 
 const put = (ttlMs?: number): PutCommand => ({ kind: 'put', path: '/a', data: bytesOf('new'), ttlMs });

@@ -14,7 +14,7 @@ import type { ColumnStore } from '../store/column-store.js';
 import { joinWords } from '../store/node-fields.js';
 import { ORIGIN_UNKNOWN } from '../store/znode-lifetimes.js';
 import { secretWord } from '../store/session-table.js';
-import { NO_SLOT } from '../store/slot-index.js';
+import { NO_SLOT } from '../store/slot-hash-index.js';
 import type { Rules } from './cluster-rules.js';
 import { errorAt, zxidOf, type TreeWriter } from './tree-writer.js';
 import type { Moment } from '../store/znode-store.js';

@@ -1,6 +1,6 @@
 import { MAY_USE_RESERVE } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
-import { Feeder } from '../testing/blocks.js';
+import { Feeder } from '../testing/block-feeder.js';
 import { stream } from '../testing/dump.js';
 import { statOf, codeOf, digestAfter, create, set, remove, removeAll, NOBODY } from '../testing/shorthands.js';
 import { ZnodeStateMachine } from '../znode-state-machine.js';

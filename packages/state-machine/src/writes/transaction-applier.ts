@@ -31,7 +31,7 @@ import type { ChangeHistory } from '../history/change-history.js';
 import type { ColumnStore } from '../store/column-store.js';
 import type { StateLimits } from '../limits.js';
 import { CREATES, CVERSION, FAMILY } from '../store/node-fields.js';
-import { NO_SLOT } from '../store/slot-index.js';
+import { NO_SLOT } from '../store/slot-hash-index.js';
 import { errorAt, zxidOf, type TreeWriter } from './tree-writer.js';
 import { UndoLog } from '../store/undo-log.js';
 import type { Moment } from '../store/znode-store.js';

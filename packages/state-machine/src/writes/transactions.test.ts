@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { encodeCommand } from '@zkl/wire';
 import { ChangeHistory } from '../history/change-history.js';
-import { bytesOf, Feeder } from '../testing/blocks.js';
+import { bytesOf, Feeder } from '../testing/block-feeder.js';
 import { namesOf, stream } from '../testing/dump.js';
 import {
   statOf,

@@ -33,7 +33,7 @@ import type { StateLimits } from '../limits.js';
 import { ORIGIN_EXPLICIT, ORIGIN_IMPLICIT, ORIGIN_UNKNOWN } from '../store/znode-lifetimes.js';
 import { highWord, lowWord } from '../store/node-fields.js';
 import { copyBytes } from '../store/node-table.js';
-import { NO_SLOT } from '../store/slot-index.js';
+import { NO_SLOT } from '../store/slot-hash-index.js';
 import type { Moment } from '../store/znode-store.js';
 import type { AclGuard } from './acl-guard.js';
 import type { Rules } from './cluster-rules.js';

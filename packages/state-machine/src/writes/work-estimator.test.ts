@@ -1,6 +1,6 @@
 import { encodeCommand, type Command, type CommandTags } from '@zkl/wire';
 import { expect, it } from 'vitest';
-import { Feeder } from '../testing/blocks.js';
+import { Feeder } from '../testing/block-feeder.js';
 import { check, create, get, NOBODY, remove, removeAll, set } from '../testing/shorthands.js';
 
 function setUp() {

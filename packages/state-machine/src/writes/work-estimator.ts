@@ -1,7 +1,7 @@
 import { CommandReader, Cursor, KIND_CHECK, KIND_CHECK_ABSENT } from '@zkl/wire';
 import { COMMAND_KINDS, type KindName } from '@zkl/wire/internal';
 import type { ColumnStore } from '../store/column-store.js';
-import { NO_SLOT } from '../store/slot-index.js';
+import { NO_SLOT } from '../store/slot-hash-index.js';
 import { measureSubtree } from './measure-subtree.js';
 import type { TransactionApplier } from './transaction-applier.js';
 import { ANY_VERSION, type TreeWriter } from './tree-writer.js';

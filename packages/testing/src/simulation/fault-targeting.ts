@@ -1,7 +1,7 @@
-import type { FaultKind } from './api.js';
-import type { CallProfile, FaultPoint } from './call-profile.js';
+import type { FaultKind } from './public-types.js';
+import type { CallProfile, FaultPoint } from './fault-point-profile.js';
 import { isInstant } from './fault-choices.js';
-import { isFrequent, type PlannedFault, type TargetedPlan } from './targeted-plan.js';
+import { isFrequent, type PlannedFault, type TargetedPlan } from './targeted-fault-plan.js';
 
 /** A fault that starts now, and the number of the call at its point. */
 export type DueFault = PlannedFault & { readonly trigger: string };

@@ -1,8 +1,8 @@
 import type { Directions, Party } from '../memory-network.js';
 import type { TestCluster } from '../test-cluster.js';
 import { Random } from '../virtual-time/random.js';
-import { CALL_FAULTS, type FaultKind } from './api.js';
-import { responseTypeOf, type PointType } from './call-profile.js';
+import { CALL_FAULTS, type FaultKind } from './public-types.js';
+import { responseTypeOf, type PointType } from './fault-point-profile.js';
 import { describeCall, type CallDescription, type SiteCoverage } from './call-sites.js';
 import type { ScheduledProcess, Scheduler } from './scheduler.js';
 import type { Targeting } from './fault-targeting.js';

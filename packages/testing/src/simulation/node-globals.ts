@@ -7,7 +7,7 @@ import { TestClusterError } from '../errors.js';
 import { Random } from '../virtual-time/random.js';
 import { fillRandom, installGlobals, replace, replaceTimers, type Sources } from '../virtual-time/virtual-globals.js';
 import { installClocks } from './clocks.js';
-import { countedRunning } from './escape-guards.js';
+import { countedRunning } from './real-io-guards.js';
 import { context, running } from './scheduler.js';
 import { placeOf, siteOf } from './trace.js';
 

@@ -6,7 +6,7 @@
  * `lock_timeout`, undone, and repeated in virtual time. To the application it has arrived later.
  */
 import { TestClusterError } from '../errors.js';
-import type { PostgresPool } from './api.js';
+import type { PostgresPool } from './public-types.js';
 import type { Perform } from './remote-call.js';
 import type { ScheduledProcess } from './scheduler.js';
 import { show } from './trace.js';

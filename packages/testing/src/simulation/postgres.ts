@@ -1,6 +1,6 @@
 /** Implements `SimulatedProcess.postgres`: the application's side of a pool and its connections. */
 import { EventEmitter } from 'node:events';
-import type { PostgresPool } from './api.js';
+import type { PostgresPool } from './public-types.js';
 import { check } from './check-argument.js';
 import { connectionsMaxOf, PostgresBackend } from './postgres-backend.js';
 import { connectionReset, LATENCY_MS_MAX, type Send } from './remote-call.js';

@@ -1,5 +1,5 @@
 import { types } from 'node:util';
-import type { Remote } from './api.js';
+import type { Remote } from './public-types.js';
 import type { CallFault, FaultInjector, Target } from './faults.js';
 import { isAssertion } from './is-assertion.js';
 import type { ScheduledProcess } from './scheduler.js';

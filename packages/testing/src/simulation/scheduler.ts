@@ -7,7 +7,7 @@ import { TestClusterError } from '../errors.js';
 import { EventQueue, Machine, Random, UNITS_PER_MS, VirtualProcess } from '../virtual-time/index.js';
 import { isAssertion } from './is-assertion.js';
 import { placeOf, shorten, type Site, type TraceEvent } from './trace.js';
-import { expectProgress } from './watchdog.js';
+import { expectProgress } from './infinite-loop-watchdog.js';
 
 /** Whom the running code belongs to: a process, or a real call that is being served. */
 export const context: AsyncLocalStorage<{

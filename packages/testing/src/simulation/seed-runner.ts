@@ -1,11 +1,11 @@
-import type { Scenario, SimulateOptions } from './api.js';
-import { CallProfile } from './call-profile.js';
+import type { Scenario, SimulateOptions } from './public-types.js';
+import { CallProfile } from './fault-point-profile.js';
 import type { SiteCoverage } from './call-sites.js';
 import type { Injected } from './faults.js';
-import { ioHook } from './escape-guards.js';
-import { perform, type Run } from './run.js';
+import { ioHook } from './real-io-guards.js';
+import { perform, type Run } from './single-run.js';
 import { planJobs, type JobPlan } from './scheduled-jobs.js';
-import { firstSeedOfBlock, isTargeted, TargetedPlan } from './targeted-plan.js';
+import { firstSeedOfBlock, isTargeted, TargetedPlan } from './targeted-fault-plan.js';
 import { Targeting } from './fault-targeting.js';
 
 /** Repeats a run, with some of its faults. Default: all. */

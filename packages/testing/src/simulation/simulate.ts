@@ -1,13 +1,13 @@
 import { TestClusterError } from '../errors.js';
-import type { Scenario, SimulateOptions, SimulateResult } from './api.js';
+import type { Scenario, SimulateOptions, SimulateResult } from './public-types.js';
 import { SiteCoverage } from './call-sites.js';
 import { check } from './check-argument.js';
 import { realValuesOf } from './unsimulated-values.js';
-import type { Run } from './run.js';
+import type { Run } from './single-run.js';
 import { running } from './scheduler.js';
 import { SeedRunner, type Replay } from './seed-runner.js';
 import { withSourcePositions } from './source-maps.js';
-import { isTargeted } from './targeted-plan.js';
+import { isTargeted } from './targeted-fault-plan.js';
 import { difference, excerpt, format } from './trace.js';
 import { checkSetupArguments } from '../setup-arguments.js';
 

@@ -3,7 +3,7 @@
  *
  * ```
  * as        optional prefix: 1 byte 27, 1 byte length, the caller's name; a write id must follow
- * mark      optional prefix `keepsQuotas`: 1 byte 30; see keeps-quotas.ts
+ * mark      optional prefix `keepsQuotas`: 1 byte 30; see quota-guard-prefix.ts
  * tag       1 byte: the kind in the low five bits; 0x20 ordered (only with a write id), 0x40 a
  *           session follows, 0x80 a write id follows
  * write id  varint length and bytes of the client id, varint request id, varint answeredThrough

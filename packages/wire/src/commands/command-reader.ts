@@ -30,7 +30,7 @@ export class CommandReader {
   /** The offset of the caller's name in the `as` prefix. Without that prefix, the length is -1. */
   callerStart = 0;
   callerLength = -1;
-  /** Whether the command has the prefix of `keeps-quotas.ts`. */
+  /** Whether the command has the prefix of `quota-guard-prefix.ts`. */
   keepsQuotas = false;
   clientStart = 0;
   clientEnd = 0;

@@ -68,7 +68,7 @@ export const LEVEL_OF_CLOCK_STEPS = 6;
 /** From this feature level on, the marker of `implicit-containers.ts` takes effect. */
 export const LEVEL_OF_IMPLICIT_CONTAINERS = 7;
 
-/** From this feature level on, a write may have the prefix of `keeps-quotas.ts`. */
+/** From this feature level on, a write may have the prefix of `quota-guard-prefix.ts`. */
 export const LEVEL_OF_KEPT_QUOTAS = 8;
 
 /**

@@ -4,7 +4,7 @@ import { JuteError, type JuteReader } from '../jute.js';
 import { AuthIds } from '../operations/auth-ids.js';
 import { EMPTY, type ClientContext, type Response } from '../operations/client-context.js';
 import { ERROR, EVENT, OP } from '../protocol.js';
-import type { PendingEvents } from '../watches/event-log.js';
+import type { PendingEvents } from '../watches/encoded-event-buffer.js';
 import type { WatchIndex } from '../watches/watch-index.js';
 import { Fifo } from './fifo.js';
 import type { FrameOutput } from './frame-output.js';

@@ -2,7 +2,7 @@ import { ZXID_ZERO, type Zxid } from '@zkl/wire';
 import type { ClientSocket, Delivery } from '../host-interface.js';
 import { JuteWriter } from '../jute.js';
 import { ERROR } from '../protocol.js';
-import { EventCursor, PendingEvents, type AdmitEvent } from '../watches/event-log.js';
+import { EventCursor, PendingEvents, type AdmitEvent } from '../watches/encoded-event-buffer.js';
 import { Fifo } from './fifo.js';
 import type { SharedState } from './shared-state.js';
 

@@ -5,7 +5,7 @@ import type { ClientContext, Response } from '../operations/client-context.js';
 import { errorNumber } from '../operations/error-numbers.js';
 import { writeResult } from '../operations/writes.js';
 import { ERROR, JAVA_FRAME_BYTES_MAX, OP } from '../protocol.js';
-import type { PendingEvents } from '../watches/event-log.js';
+import type { PendingEvents } from '../watches/encoded-event-buffer.js';
 import { Fifo } from './fifo.js';
 import type { FrameOutput } from './frame-output.js';
 import type { Request } from './request.js';

@@ -5,7 +5,7 @@ import type { ClientContext, Read, Response } from '../operations/client-context
 import { decodeRead } from '../operations/reads.js';
 import { decodeWrite, type Write } from '../operations/writes.js';
 import { ERROR, OP } from '../protocol.js';
-import type { PendingEvents } from '../watches/event-log.js';
+import type { PendingEvents } from '../watches/encoded-event-buffer.js';
 
 /** A decoded operation or path takes up to 20 times its encoded size. */
 const PART_BYTES = 256;

@@ -4,7 +4,7 @@ import type { FrontEndLimits } from '../limits.js';
 import type { Counters } from '../stats.js';
 import type { ThrottledLog } from '../throttled-log.js';
 import type { WatchTable } from '../watches/watch-table.js';
-import type { OvertakeLimit } from './overtake-limit.js';
+import type { OvertakeLimit } from './delivery-queue-bypass-limit.js';
 
 /** What the connections of one front end share. */
 export interface SharedState {

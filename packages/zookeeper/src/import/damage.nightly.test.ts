@@ -3,7 +3,7 @@ import { ZXID_ZERO } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
 import type { DataFile } from './data-files.js';
 import { ImportError } from './import-error.js';
-import { encodeLog, encodeSnapshot, memoryFile, numbered, txn, zxid } from '../testing/test-files.js';
+import { encodeLog, encodeSnapshot, memoryFile, numbered, txn, zxid } from '../testing/test-snapshots-and-logs.js';
 import { replay } from '../testing/test-replay.js';
 
 const SESSION = zxid(7, 7);

@@ -5,8 +5,8 @@ import { OPEN_ACL, ZXID_ZERO, type Acl, type Zxid } from '@zkl/wire';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { newStat } from './data-tree.js';
-import { encodeLog, encodeSnapshot, memoryFile, TIME_MS, txn, zxid } from '../testing/test-files.js';
-import type { Operation, TestTransaction, TestZnode } from '../testing/test-files.js';
+import { encodeLog, encodeSnapshot, memoryFile, TIME_MS, txn, zxid } from '../testing/test-snapshots-and-logs.js';
+import type { Operation, TestTransaction, TestZnode } from '../testing/test-snapshots-and-logs.js';
 import { dump, replay } from '../testing/test-replay.js';
 
 type Znode = ImportedStat & { data: Uint8Array | null; aclKey: number; owner: Zxid };

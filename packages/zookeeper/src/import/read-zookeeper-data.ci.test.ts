@@ -18,7 +18,7 @@ import {
   writeDataDir,
   zxid,
   type TestTransaction,
-} from '../testing/test-files.js';
+} from '../testing/test-snapshots-and-logs.js';
 import { dump, LIMITS, type DumpedZnode } from '../testing/test-replay.js';
 
 const RECORDED = fileURLToPath(new URL('../../testdata/zookeeper-3.8.0', import.meta.url));

@@ -7,8 +7,16 @@ import { DataTree } from './data-tree.js';
 import { CONTAINER_OWNER } from './ephemeral-owner.js';
 import { replayFiles } from './replay.js';
 import { decodeSnapshot } from './snapshot-file.js';
-import { encodeLog, encodeSnapshot, memoryFile, numbered, TIME_MS, txn, zxid } from '../testing/test-files.js';
-import type { TestSnapshot, TestTransaction, TestZnode } from '../testing/test-files.js';
+import {
+  encodeLog,
+  encodeSnapshot,
+  memoryFile,
+  numbered,
+  TIME_MS,
+  txn,
+  zxid,
+} from '../testing/test-snapshots-and-logs.js';
+import type { TestSnapshot, TestTransaction, TestZnode } from '../testing/test-snapshots-and-logs.js';
 import { dump, LIMITS, replay } from '../testing/test-replay.js';
 import { treeDigest } from './tree-digest.js';
 

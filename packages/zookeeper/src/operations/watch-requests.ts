@@ -4,7 +4,7 @@ import type { ReadSteps } from '@zkl/state-machine';
 import { compareZxids, OPEN_ACL, QUERY_EXISTS, type Zxid } from '@zkl/wire';
 import { JuteError, JuteReader } from '../jute.js';
 import { ERROR, EVENT, OP } from '../protocol.js';
-import { singleEvent } from '../watches/event-log.js';
+import { singleEvent } from '../watches/encoded-event-buffer.js';
 import { WATCH } from '../watches/watch-index.js';
 import { EMPTY, STEP_ITEMS, type ClientContext, type Read, type Response } from './client-context.js';
 import { isSystemPath, systemZnode } from '../system-znodes.js';

@@ -1,4 +1,4 @@
-import { EventLog, PendingEvents } from './event-log.js';
+import { EventLog, PendingEvents } from './encoded-event-buffer.js';
 import { WATCH, type Watcher, type WatchIndex } from './watch-index.js';
 
 const KINDS = ['child', 'data', 'persistent', 'recursive'] as const;

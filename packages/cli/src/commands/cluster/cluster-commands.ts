@@ -8,7 +8,7 @@ import { startProcessCluster } from '../../local-cluster/start-process-cluster.j
 import { CommandError } from '../../output/explain-error.js';
 import type { ServerRow } from '../../output/server-row.js';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
-import { spellHint } from '../../framework/hints/spell-command.js';
+import { spellHint } from '../../framework/hints/format-suggested-command.js';
 import type { OptionValues } from '../../framework/option-values.js';
 import { consoleHint } from './console-command.js';
 import type { Context } from '../../framework/context.js';

@@ -1,5 +1,5 @@
-import { type CatchUp, describeCatchUp, restartAndCatchUp } from '../../local-cluster/catch-up.js';
-import { type FailoverEvent, killLeader } from '../../local-cluster/failover.js';
+import { type CatchUp, describeCatchUp, restartAndCatchUp } from '../../local-cluster/restart-and-catch-up.js';
+import { type FailoverEvent, killLeader } from '../../local-cluster/kill-leader.js';
 import type { ProcessCluster } from '../../local-cluster/process-cluster.js';
 import { CommandError, UsageError } from '../../output/explain-error.js';
 import { jsonZxid } from '../../output/result-metadata.js';

@@ -6,7 +6,7 @@ import { formatMetadata, jsonMetadata } from '../../output/result-metadata.js';
 import type { CommandSpec } from '../../framework/command.js';
 import { callOptions, type Context, timed } from '../../framework/context.js';
 import { serverId } from '../../framework/arguments/option-parsers.js';
-import { isUp } from '../../shell/pinned-server.js';
+import { isUp } from '../../shell/is-server-up.js';
 
 /** The commands about the connection. */
 export const connectCommands: readonly CommandSpec[] = [

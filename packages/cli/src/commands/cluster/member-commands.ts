@@ -2,7 +2,7 @@ import type { ClusterMembers } from '@zkl/client-sdk';
 import type { FullOverview } from '@zkl/client-sdk/internal/facts';
 import { identifyEndpoints } from '../../local-cluster/members/identify-endpoints.js';
 import { preferLeadersList } from '../../local-cluster/members/leader-member-list.js';
-import { spellCommand } from '../../framework/hints/spell-command.js';
+import { spellCommand } from '../../framework/hints/format-suggested-command.js';
 import { formatMembers, jsonMembers, policyWarnings, removalWarnings } from '../../output/members-table.js';
 import { formatProblems } from '../../output/problem-list.js';
 import type { CommandSpec } from '../../framework/command.js';

@@ -5,7 +5,7 @@ import { notCheckedOf, observationsOf, PROBLEMS, findProblems, serverNotesOf } f
 import { CatchUpWait } from '../../status/catch-up-wait.js';
 import { readStatus } from '../../status/read-status.js';
 import type { Context } from '../../framework/context.js';
-import { spellCommand, spellForScripts } from '../../framework/hints/spell-command.js';
+import { spellCommand, spellForScripts } from '../../framework/hints/format-suggested-command.js';
 import { CommandError, EXIT_FAILED, EXIT_OK, UsageError } from '../../output/explain-error.js';
 import { formatProblems, formatVerdict } from '../../output/problem-list.js';
 import { formatSpan } from '../../output/session-tables.js';

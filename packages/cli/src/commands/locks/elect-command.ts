@@ -6,7 +6,7 @@ import { type CommandSpec, defineCommand } from '../../framework/command.js';
 import { timed } from '../../framework/context.js';
 import { applyQuiet, FENCING_TOKEN_VARIABLE, quietOption, runHeld } from './run-fenced.js';
 import { showHolding } from './lock-command.js';
-import { acrossSessions, sessionTimeoutOption } from '../../framework/own-session.js';
+import { acrossSessions, sessionTimeoutOption } from '../../framework/command-session.js';
 
 /** `elect`: run a command on one of many machines at a time. */
 export const electCommand: CommandSpec = defineCommand({

@@ -10,10 +10,10 @@ import { showError } from '../../output/show-error.js';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
 import type { OptionValues } from '../../framework/option-values.js';
 import { type Context, timed } from '../../framework/context.js';
-import { announceWait } from './announce-wait.js';
+import { announceWait } from './waiting-notice.js';
 import { applyQuiet, FENCING_TOKEN_VARIABLE, quietOption, runHeld, withCause } from './run-fenced.js';
 import { duration, integerIn } from '../../framework/arguments/option-parsers.js';
-import { aborted, acrossSessions, sessionTimeoutOption, useSession } from '../../framework/own-session.js';
+import { aborted, acrossSessions, sessionTimeoutOption, useSession } from '../../framework/command-session.js';
 
 const lockOptions = [
   { flags: '--shared', summary: 'take a shared (read) lock, which excludes only exclusive holders' },

@@ -3,7 +3,7 @@ import { UsageError } from '../../output/explain-error.js';
 import { hexZxid } from '../../base/format-zxid.js';
 import { type CommandSpec, defineCommand } from '../../framework/command.js';
 import type { Context } from '../../framework/context.js';
-import { sessionTimeoutOption, useSession } from '../../framework/own-session.js';
+import { sessionTimeoutOption, useSession } from '../../framework/command-session.js';
 
 /** `session`: shows, opens or closes the shell's session. */
 export const sessionCommand: CommandSpec = defineCommand({

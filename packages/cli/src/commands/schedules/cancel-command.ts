@@ -1,6 +1,6 @@
 import { isZklError, TimeoutError } from '@zkl/client-sdk';
 import type { JobRun } from '@zkl/client-sdk/recipes/schedule';
-import { commandLine } from '../../framework/hints/spell-command.js';
+import { commandLine } from '../../framework/hints/format-suggested-command.js';
 import { type CommandSpec, defineCommand } from '../../framework/command.js';
 import type { Context } from '../../framework/context.js';
 import { escapeName } from '../../output/format-value.js';

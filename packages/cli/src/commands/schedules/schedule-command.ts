@@ -7,7 +7,7 @@ import { type CommandSpec, defineCommand, type OptionSpec } from '../../framewor
 import type { OptionValues } from '../../framework/option-values.js';
 import type { Context } from '../../framework/context.js';
 import { duration, integerIn } from '../../framework/arguments/option-parsers.js';
-import { aborted, sessionTimeoutOption } from '../../framework/own-session.js';
+import { aborted, sessionTimeoutOption } from '../../framework/command-session.js';
 import { escapeName } from '../../output/format-value.js';
 import { UsageError } from '../../output/explain-error.js';
 import type { Output } from '../../output/output.js';

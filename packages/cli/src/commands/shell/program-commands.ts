@@ -1,5 +1,5 @@
 import manifest from '../../../package.json' with { type: 'json' };
-import { COMPLETION_SCRIPTS } from '../../completion/scripts.js';
+import { COMPLETION_SCRIPTS } from '../../completion/shell-scripts.js';
 import { UsageError } from '../../output/explain-error.js';
 import type { CommandSpec } from '../../framework/command.js';
 

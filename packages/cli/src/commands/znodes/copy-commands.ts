@@ -6,15 +6,15 @@ import { resolvePath } from '../../framework/arguments/znode-paths.js';
 import { escapeName } from '../../output/format-value.js';
 import { UsageError } from '../../output/explain-error.js';
 import { countOf } from '../../output/stat.js';
-import { isBelow, nameOf, toAbsolute } from '../../transfer/entry.js';
+import { isBelow, nameOf, toAbsolute } from '../../transfer/subtree-entry.js';
 import { refused } from '../../transfer/errors.js';
-import { plan, type Step } from '../../transfer/plan.js';
+import { plan, type Step } from '../../transfer/plan-changes.js';
 import { readSubtree, requirePath, Source } from '../../transfer/read-source.js';
-import { RewindCheck } from '../../transfer/rewind-check.js';
+import { RewindCheck } from '../../transfer/recipe-rollback-check.js';
 import { withSequences } from '../../transfer/sequence-counters.js';
 import { RESUME_HINT, runPlan, type Totals } from '../../transfer/run-plan.js';
 import { copyOptions } from '../../transfer/transfer-options.js';
-import { requireNoHeldLock } from './held-locks.js';
+import { requireNoHeldLock } from './refuse-held-locks.js';
 
 const moveOptions = [
   ...copyOptions,

@@ -5,7 +5,7 @@ import { countOf } from '../../output/stat.js';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
 import type { OptionValues } from '../../framework/option-values.js';
 import { answer, callOptions, type Context, timed } from '../../framework/context.js';
-import { requireNoHeldLock } from './held-locks.js';
+import { requireNoHeldLock } from './refuse-held-locks.js';
 import { attribution } from './register-commands.js';
 import { conditionOptions, toCondition } from './znode-commands.js';
 import { resolvePath } from '../../framework/arguments/znode-paths.js';

@@ -8,10 +8,10 @@ import { CommandError } from '../../output/explain-error.js';
 import type { JsonObject } from '../../output/output.js';
 import { countOf } from '../../output/stat.js';
 import { formatZxid, hexZxid } from '../../base/format-zxid.js';
-import { parseMoment } from '../../transfer/past-point-options.js';
+import { parseMoment } from '../../transfer/point-in-time-options.js';
 import { pathInBackup, readBackupSubtree } from '../../transfer/read-backup.js';
 import { requirePath, Source } from '../../transfer/read-source.js';
-import { Examples, inChunks, printAll, showNotes } from '../../transfer/report.js';
+import { Examples, inChunks, printAll, showNotes } from '../../transfer/print-progress.js';
 import { exportText } from '../../transfer/write-export.js';
 import { limitHeapGrowth } from './limit-heap-growth.js';
 

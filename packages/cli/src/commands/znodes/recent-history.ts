@@ -1,13 +1,13 @@
 /** What `history` shows of a whole subtree, from the servers' change history. */
 import type { PastChange } from '@zkl/client-sdk/internal/tools';
 import { formatZxid, hexZxid } from '../../base/format-zxid.js';
-import { commandLine } from '../../framework/hints/spell-command.js';
+import { commandLine } from '../../framework/hints/format-suggested-command.js';
 import { callOptions, type Context } from '../../framework/context.js';
 import { countOf } from '../../output/stat.js';
-import { parentOf, toAbsolute } from '../../transfer/entry.js';
-import { parseMoment, requirePast, toBigint } from '../../transfer/past-point-options.js';
+import { parentOf, toAbsolute } from '../../transfer/subtree-entry.js';
+import { parseMoment, requirePast, toBigint } from '../../transfer/point-in-time-options.js';
 import { readSubtree, requirePath } from '../../transfer/read-source.js';
-import { showNotes } from '../../transfer/report.js';
+import { showNotes } from '../../transfer/print-progress.js';
 import { lastChangesOf, showLastChanges } from '../../undo/changes/show-last-changes.js';
 import { partialNote, reaches } from '../../undo/restore-point.js';
 import { RecentChanges } from '../../undo/changes/recent-changes.js';

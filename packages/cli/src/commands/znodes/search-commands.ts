@@ -8,10 +8,10 @@ import { jsonText, escapeName } from '../../output/format-value.js';
 import { UsageError } from '../../output/explain-error.js';
 import type { ResultMetadata } from '../../output/result-metadata.js';
 import { countOf, jsonStat, listStat } from '../../output/stat.js';
-import { forEachItem, isBelow, nameOf, toAbsolute } from '../../transfer/entry.js';
-import { printAll, progress } from '../../transfer/report.js';
+import { forEachItem, isBelow, nameOf, toAbsolute } from '../../transfer/subtree-entry.js';
+import { printAll, progress } from '../../transfer/print-progress.js';
 import { Spool } from '../../transfer/sorted-spool.js';
-import { walk, type WalkOptions } from '../../transfer/walk.js';
+import { walk, type WalkOptions } from '../../transfer/walk-subtree.js';
 
 /** What the servers count for each znode against `limits.dataBytesMax`, besides name and data. */
 const ZNODE_BYTES = 150;

@@ -10,8 +10,8 @@ import type { Style } from '../../output/style.js';
 import { formatZxid } from '../../base/format-zxid.js';
 import { type CommandSpec, defineCommand } from '../../framework/command.js';
 import { answer, callOptions, type Context, timed } from '../../framework/context.js';
-import { keepUntilInterrupted, sessionTimeoutOption, useSession } from '../../framework/own-session.js';
-import { requireNoHeldLock } from './held-locks.js';
+import { keepUntilInterrupted, sessionTimeoutOption, useSession } from '../../framework/command-session.js';
+import { requireNoHeldLock } from './refuse-held-locks.js';
 import { attribution } from './register-commands.js';
 import { resolvePath } from '../../framework/arguments/znode-paths.js';
 import {

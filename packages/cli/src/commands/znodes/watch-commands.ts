@@ -10,9 +10,9 @@ import { formatZxid } from '../../base/format-zxid.js';
 import { type CommandSpec, defineCommand } from '../../framework/command.js';
 import type { Context } from '../../framework/context.js';
 import { integerIn, typedZxid } from '../../framework/arguments/option-parsers.js';
-import { requirePastZxid } from '../../transfer/past-point-options.js';
+import { requirePastZxid } from '../../transfer/point-in-time-options.js';
 import { untilRegistered, type WatchRequest, workWithWatch } from './watch-job.js';
-import { runOnChanges } from './watch-runs.js';
+import { runOnChanges } from './run-on-changes.js';
 
 /** `watch`: the changes of a part of the tree. */
 export const watchCommand: CommandSpec = defineCommand({

@@ -6,11 +6,11 @@ import { type CommandSpec, defineCommand, type OptionSpec } from '../../framewor
 import type { OptionValues } from '../../framework/option-values.js';
 import { answer, callOptions, timed } from '../../framework/context.js';
 import { createMode, modeOptions, ttlOption } from '../../framework/arguments/create-mode.js';
-import { refuseIgnoredInput } from '../../input/ignored-input.js';
+import { refuseIgnoredInput } from '../../input/refuse-unused-stdin.js';
 import { fromFile, readData } from './data-input.js';
 import * as parsers from '../../framework/arguments/option-parsers.js';
-import { keepUntilInterrupted, sessionTimeoutOption, useSession } from '../../framework/own-session.js';
-import { requirePastZxid } from '../../transfer/past-point-options.js';
+import { keepUntilInterrupted, sessionTimeoutOption, useSession } from '../../framework/command-session.js';
+import { requirePastZxid } from '../../transfer/point-in-time-options.js';
 import { attribution, readOptions, toReadOptions } from './register-commands.js';
 import { readTtl } from './read-ttl.js';
 import { showChanges } from './watch-commands.js';

@@ -1,7 +1,7 @@
 import type { z } from 'zod';
 import { CommandError } from '../../output/explain-error.js';
 import { hashToken } from '../../secrets/new-token.js';
-import type * as Schemas from './schemas.js';
+import type * as Schemas from './api-response-schemas.js';
 import { fromBase64, type SecretData } from './secrets-api.js';
 
 /**
@@ -37,7 +37,7 @@ export async function completePolicy(
 }
 
 async function readRules(json: string): Promise<z.infer<typeof Schemas.rulesSchema>> {
-  const { rulesSchema } = await import('./schemas.js');
+  const { rulesSchema } = await import('./api-response-schemas.js');
   try {
     return rulesSchema.parse(JSON.parse(json));
   } catch {

@@ -6,7 +6,7 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { CommandError, EXIT_FAILED, EXIT_UNKNOWN, NO_EFFECT, UsageError } from '../../output/explain-error.js';
-import { begunConfigMapOf } from '../end-bootstrap.js';
+import { begunConfigMapOf } from '../record-bootstrap-done.js';
 import type { KubernetesApi } from '../kubernetes-api.js';
 import { completePolicy } from './complete-policy.js';
 import { CREDENTIAL_KEYS, newAuthority, renewIfDue } from './issue-credentials.js';

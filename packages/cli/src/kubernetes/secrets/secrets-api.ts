@@ -4,7 +4,7 @@
  */
 import type { z } from 'zod';
 import { fetchText, type KubernetesApi } from '../kubernetes-api.js';
-import type * as Schemas from './schemas.js';
+import type * as Schemas from './api-response-schemas.js';
 
 /** A Secret or a ConfigMap. It keeps unknown fields, because an update replaces all fields. */
 export type StoredObject = z.infer<typeof Schemas.objectSchema>;
@@ -55,13 +55,13 @@ export class SecretsApi {
   }
 
   async read(resource: 'secrets' | 'configmaps', name: string): Promise<StoredObject | undefined> {
-    const { objectSchema } = await import('./schemas.js');
+    const { objectSchema } = await import('./api-response-schemas.js');
     return this.#get(`${this.#prefix}/${resource}/${name}`, objectSchema);
   }
 
   /** Reads what a server needs to verify the tokens of service accounts. */
   async readSigningKeys(): Promise<SecretData> {
-    const { keySetSchema, discoverySchema } = await import('./schemas.js');
+    const { keySetSchema, discoverySchema } = await import('./api-response-schemas.js');
     const keySet = await this.#get('/openid/v1/jwks', keySetSchema);
     const discovery = await this.#get('/.well-known/openid-configuration', discoverySchema);
     if (!keySet || !discovery) throw new RequestFailed('the Kubernetes API does not publish its signing keys');

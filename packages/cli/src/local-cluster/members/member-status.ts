@@ -1,6 +1,6 @@
 import type { Client, ClusterMembers, ServerStatus } from '@zkl/client-sdk';
 import type { ClusterFileMember } from '../state/cluster-file.js';
-import { addressOf } from './members.js';
+import { addressOf } from './cluster-member-args.js';
 import { isRunning } from '../process/process-identity.js';
 
 /** The state of one server's process, and the status that the server reports. */

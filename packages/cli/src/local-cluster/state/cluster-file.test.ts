@@ -9,7 +9,7 @@ import {
   readClusterFile,
   writeClusterFile,
 } from './cluster-file.js';
-import { newMembers } from '../members/members.js';
+import { newMembers } from '../members/cluster-member-args.js';
 
 let folder: string;
 beforeEach(async () => {

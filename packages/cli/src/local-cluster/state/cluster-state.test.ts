@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { CLUSTER_FILE, type ClusterFile } from './cluster-file.js';
 import { ClusterState, runningMembers } from './cluster-state.js';
-import { newMembers } from '../members/members.js';
+import { newMembers } from '../members/cluster-member-args.js';
 import { identifySelf } from '../process/process-identity.js';
 
 let parent: string;

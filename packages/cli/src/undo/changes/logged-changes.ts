@@ -3,8 +3,8 @@ import type { ChangeListing, PastChange } from '@zkl/client-sdk/internal/tools';
 import type { ChangeVisitor, Moment } from '@zkl/server/backup';
 import { counterOf, epochOf } from '../../base/format-zxid.js';
 import type { Context } from '../../framework/context.js';
-import { isBelow, toAbsolute, toRelative } from '../../transfer/entry.js';
-import { toBigint } from '../../transfer/past-point-options.js';
+import { isBelow, toAbsolute, toRelative } from '../../transfer/subtree-entry.js';
+import { toBigint } from '../../transfer/point-in-time-options.js';
 import { pathInBackup, readerOf } from '../../transfer/read-backup.js';
 
 type ChangeView = Parameters<ChangeVisitor['onChange']>[0];

@@ -1,8 +1,8 @@
 import { type Client } from '@zkl/client-sdk';
 import { type ChangeListing, isJobChild, listChanges } from '@zkl/client-sdk/internal/tools';
 import { callOptions, type Context } from '../../framework/context.js';
-import { type Entry, nameOf, parentOf, toAbsolute } from '../../transfer/entry.js';
-import type { Snapshot } from '../../transfer/read-snapshot.js';
+import { type Entry, nameOf, parentOf, toAbsolute } from '../../transfer/subtree-entry.js';
+import type { Snapshot } from '../../transfer/read-live-subtree.js';
 import { type Line, linesOf } from './show-last-changes.js';
 import type { LoggedChanges } from './logged-changes.js';
 import { ZnodeChanges } from './znode-changes.js';

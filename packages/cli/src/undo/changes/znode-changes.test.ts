@@ -1,6 +1,6 @@
 import type { PastChange } from '@zkl/client-sdk/internal/tools';
 import { expect, test, vi } from 'vitest';
-import type { Snapshot } from '../../transfer/read-snapshot.js';
+import type { Snapshot } from '../../transfer/read-live-subtree.js';
 import { ZnodeChanges } from './znode-changes.js';
 
 test("listing an application's own changes builds no index of them", () => {

@@ -4,8 +4,8 @@
  */
 import type { ChangeListing } from '@zkl/client-sdk/internal/tools';
 import type { Context } from '../../framework/context.js';
-import { forEachItem, toAbsolute } from '../../transfer/entry.js';
-import { isWrite, plan, type Step } from '../../transfer/plan.js';
+import { forEachItem, toAbsolute } from '../../transfer/subtree-entry.js';
+import { isWrite, plan, type Step } from '../../transfer/plan-changes.js';
 import { readSubtree } from '../../transfer/read-source.js';
 import { changed } from '../../transfer/write-changes.js';
 import type { LoggedChanges } from '../changes/logged-changes.js';

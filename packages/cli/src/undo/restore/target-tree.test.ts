@@ -1,7 +1,7 @@
 import type { ChangeListing, PastChange } from '@zkl/client-sdk/internal/tools';
 import { describe, expect, test } from 'vitest';
-import { comparePaths, type Entry, isBelow, parentOf } from '../../transfer/entry.js';
-import type { Snapshot } from '../../transfer/read-snapshot.js';
+import { comparePaths, type Entry, isBelow, parentOf } from '../../transfer/subtree-entry.js';
+import type { Snapshot } from '../../transfer/read-live-subtree.js';
 import { targetOf } from './target-tree.js';
 import { undoSteps } from './undo-steps.js';
 import { ZnodeChanges } from '../changes/znode-changes.js';

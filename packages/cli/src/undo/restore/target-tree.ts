@@ -1,11 +1,25 @@
 /** Builds the subtree that `undo` writes, from the decisions about its znodes. */
 import { isBareContainer } from '@zkl/client-sdk/internal/tools';
-import { type Entry, isBelow, isSameData, parentOf, toAbsolute, toRelative, type Tree } from '../../transfer/entry.js';
-import { pairs } from '../../transfer/plan.js';
+import {
+  type Entry,
+  isBelow,
+  isSameData,
+  parentOf,
+  toAbsolute,
+  toRelative,
+  type Tree,
+} from '../../transfer/subtree-entry.js';
+import { pairs } from '../../transfer/plan-changes.js';
 import { findSkippedSequences } from '../../transfer/sequence-counters.js';
-import type { Snapshot } from '../../transfer/read-snapshot.js';
+import type { Snapshot } from '../../transfer/read-live-subtree.js';
 import { type Spool, spooled } from '../../transfer/sorted-spool.js';
-import { type Change, type DecisionContext, decide, type Decision, type Versions } from '../rules/decide-znode.js';
+import {
+  type Change,
+  type DecisionContext,
+  decide,
+  type Decision,
+  type Versions,
+} from '../rules/decide-znode-state.js';
 import type { RecentChanges } from '../changes/recent-changes.js';
 import { type Remark, ZnodeWarnings } from '../rules/znode-warnings.js';
 import { revert, type Reverted } from '../rules/revert-writes.js';

@@ -1,7 +1,7 @@
-import { parentOf } from '../../transfer/entry.js';
-import { plan, type Step } from '../../transfer/plan.js';
+import { parentOf } from '../../transfer/subtree-entry.js';
+import { plan, type Step } from '../../transfer/plan-changes.js';
 import { withSequences } from '../../transfer/sequence-counters.js';
-import type { Snapshot } from '../../transfer/read-snapshot.js';
+import type { Snapshot } from '../../transfer/read-live-subtree.js';
 import type { RecipeZnodes } from '../rules/recipe-znodes.js';
 import type { Target } from './target-tree.js';
 

@@ -1,11 +1,11 @@
 import { listChanges } from '@zkl/client-sdk/internal/tools';
 import { hexZxid } from '../../base/format-zxid.js';
-import { commandLine } from '../../framework/hints/spell-command.js';
+import { commandLine } from '../../framework/hints/format-suggested-command.js';
 import { canConfirm, confirm } from '../../framework/confirm.js';
 import { callOptions, type Context } from '../../framework/context.js';
 import { CommandError, EXIT_UNKNOWN } from '../../output/explain-error.js';
 import { runPlan } from '../../transfer/run-plan.js';
-import type { Snapshot } from '../../transfer/read-snapshot.js';
+import type { Snapshot } from '../../transfer/read-live-subtree.js';
 import type { TransferOptions } from '../../transfer/transfer-options.js';
 import { lastChangesOf } from '../changes/show-last-changes.js';
 import type { LoggedChanges } from '../changes/logged-changes.js';

@@ -1,6 +1,6 @@
 import { isBareContainer, type KeepLatest, type UndoPolicy } from '@zkl/client-sdk/internal/tools';
-import { type Entry, parentOf } from '../../transfer/entry.js';
-import { RECIPES } from '../../transfer/mark-recipes.js';
+import { type Entry, parentOf } from '../../transfer/subtree-entry.js';
+import { RECIPES } from '../../transfer/protect-recipe-znodes.js';
 
 const SUFFIX = /\d{10}$/;
 

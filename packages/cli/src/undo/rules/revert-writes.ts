@@ -1,7 +1,7 @@
 /** `undo --to` and `--by`: takes back some writes, and leaves all others. */
 import { isBareContainer, type UndoPolicy } from '@zkl/client-sdk/internal/tools';
-import { type Entry, isSameData } from '../../transfer/entry.js';
-import { type Change, type DecisionContext, decide, type Decision, type Versions } from './decide-znode.js';
+import { type Entry, isSameData } from '../../transfer/subtree-entry.js';
+import { type Change, type DecisionContext, decide, type Decision, type Versions } from './decide-znode-state.js';
 import { isSelected, type Selection } from '../selected-writes.js';
 
 /** What happens to one znode, and from which of its versions that follows. */

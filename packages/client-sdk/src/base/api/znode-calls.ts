@@ -7,7 +7,7 @@ import type {
   PutOptions,
   ReadCallOptions,
 } from './call-options.js';
-import type { GetOptions, HistoryOptions, ZnodeHistory } from './history.js';
+import type { GetOptions, HistoryOptions, ZnodeHistory } from './znode-history.js';
 import type { Mirror, MirrorOptions } from './mirror.js';
 import type { MultiReadItem, MultiReadResult } from './multi-read.js';
 import type {

@@ -1,6 +1,6 @@
 import { mayHoldSecret } from '@zkl/wire/internal';
 import { badArguments, describeValue } from './validate.js';
-import { isClusterName, serviceNameOf } from './service-name.js';
+import { isClusterName, serviceNameOf } from './srv-record-name.js';
 
 /** The maximum length of an endpoint. */
 const ENDPOINT_CHARS_MAX = 512;

@@ -5,7 +5,7 @@
  * getters of its error do.
  */
 import { isZklError, makeError } from '../api/zkl-error.js';
-import { ifPermitted } from '../runtime/if-permitted.js';
+import { ifPermitted } from '../runtime/try-node-api.js';
 import { describeValue } from '../options/validate.js';
 import { redactAddresses, redactStack } from './redact-addresses.js';
 import { redactCommands } from './redact-commands.js';

@@ -1,5 +1,5 @@
 import type { OperationResult, Reply } from '@zkl/wire';
-import type { Origin } from '../../engine/shared/operation.js';
+import type { Origin } from '../../engine/shared/pipeline-operation.js';
 import { toRefusal } from '../../engine/stream/operation-errors.js';
 import { refusalError } from '../../transport/errors/call-failure.js';
 

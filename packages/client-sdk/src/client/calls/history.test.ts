@@ -7,7 +7,7 @@ import {
   type GetHistoryResponse,
 } from '@zkl/protocol';
 import { expect, it } from 'vitest';
-import type { HistoryOptions } from '../../base/api/history.js';
+import type { HistoryOptions } from '../../base/api/znode-history.js';
 import type { OpenChannel, UnaryResult } from '../../transport/channel/channel.js';
 import { createClientOver } from '../create-client-over.js';
 

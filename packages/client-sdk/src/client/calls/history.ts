@@ -1,11 +1,11 @@
 import { Consistency, HistoryService, type GetHistoryResponse, type Version } from '@zkl/protocol/lean';
-import type { GetOptions, HistoryOptions, ZnodeHistory, ZnodeVersion } from '../../base/api/history.js';
+import type { GetOptions, HistoryOptions, ZnodeHistory, ZnodeVersion } from '../../base/api/znode-history.js';
 import type { GetResult } from '../../base/api/results.js';
 import { isZklError, makeError } from '../../base/api/zkl-error.js';
 import type { Caller } from '../../engine/caller.js';
 import type { Endpoint } from '../../engine/cluster/endpoint.js';
 import { MalformedReply, requireHeader } from '../../engine/cluster/unary-request.js';
-import { decodeText, ownBytes } from '../../engine/codec/data.js';
+import { decodeText, ownBytes } from '../../engine/codec/znode-data.js';
 import { toStat } from '../../engine/codec/results.js';
 import { toWireStat } from '../../engine/codec/wire-stat.js';
 import { requirePath } from '../../base/options/path.js';

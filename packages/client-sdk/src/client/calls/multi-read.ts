@@ -6,7 +6,7 @@ import { refusalText } from '../../transport/errors/refusal-text.js';
 import { makeError } from '../../base/api/zkl-error.js';
 import { requirePath } from '../../base/options/path.js';
 import { badArguments, describeValue } from '../../base/options/validate.js';
-import type { Origin } from '../../engine/shared/operation.js';
+import type { Origin } from '../../engine/shared/pipeline-operation.js';
 import { checkCallOptions } from '../../base/options/call-arguments.js';
 import type { Caller } from '../../engine/caller.js';
 import type { ReadCallOptions } from '../../base/api/call-options.js';

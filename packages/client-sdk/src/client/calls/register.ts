@@ -1,4 +1,4 @@
-import { encodeData } from '../../engine/codec/data.js';
+import { encodeData } from '../../engine/codec/znode-data.js';
 import { toRegisterGuessResult, toRegisterReadResult, toRegisterWriteResult } from '../../engine/codec/results.js';
 import type { CallOptions } from '../../base/api/call-options.js';
 import { badArguments, describeValue } from '../../base/options/validate.js';

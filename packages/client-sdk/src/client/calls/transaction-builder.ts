@@ -15,7 +15,7 @@ import { INTERNALS, type Internals } from '../internals.js';
 import type { Caller } from '../../engine/caller.js';
 import type { DataInput } from '../../base/api/call-options.js';
 import { requireIfAbsent, requireSessionFor, requireVersion, resolveCreateMode } from './znode-arguments.js';
-import { decodeText, encodeData, ownBytes } from '../../engine/codec/data.js';
+import { decodeText, encodeData, ownBytes } from '../../engine/codec/znode-data.js';
 import { expectKind, toStat } from '../../engine/codec/results.js';
 import { toBigint, toZxid } from '../../base/zxid.js';
 import { refusalText } from '../../transport/errors/refusal-text.js';
@@ -23,7 +23,7 @@ import { makeError } from '../../base/api/zkl-error.js';
 import type { CallOptions } from '../../base/api/call-options.js';
 import { requirePath } from '../../base/options/path.js';
 import { badArguments, flag, onlyKnown, describeValue, integerOption, zxid } from '../../base/options/validate.js';
-import type { Origin } from '../../engine/shared/operation.js';
+import type { Origin } from '../../engine/shared/pipeline-operation.js';
 import type {
   Condition,
   StepResult,

@@ -5,7 +5,7 @@ import { zxid } from '../../base/options/validate.js';
 import { toBigint, toZxid } from '../../base/zxid.js';
 import type { Caller } from '../../engine/caller.js';
 import { expectKind } from '../../engine/codec/results.js';
-import type { Origin } from '../../engine/shared/operation.js';
+import type { Origin } from '../../engine/shared/pipeline-operation.js';
 import { refusalText } from '../../transport/errors/refusal-text.js';
 
 type ConditionalCommand = Extract<TransactionOperation, { kind: 'set' | 'delete' | 'deleteRecursive' }>;

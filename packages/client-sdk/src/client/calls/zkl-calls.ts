@@ -13,7 +13,7 @@ import type { Watch, WatchOptions } from '../../base/api/watch.js';
 import { ZklWatch } from '../watch/zkl-watch.js';
 import { promiseTry } from '../../base/promises/promise-try.js';
 import type { Caller } from '../../engine/caller.js';
-import type { GetOptions, HistoryOptions, ZnodeHistory } from '../../base/api/history.js';
+import type { GetOptions, HistoryOptions, ZnodeHistory } from '../../base/api/znode-history.js';
 import { getZnodeAt, readHistory } from './history.js';
 import type { Calls } from '../api/calls.js';
 import type {
@@ -50,7 +50,7 @@ import {
   requireVersion,
   resolveCreateMode,
 } from './znode-arguments.js';
-import { encodeData } from '../../engine/codec/data.js';
+import { encodeData } from '../../engine/codec/znode-data.js';
 import {
   toChildrenPage,
   toCountResult,
@@ -65,7 +65,7 @@ import {
   toSetResult,
 } from '../../engine/codec/results.js';
 import { badArguments, flag, onlyKnown, describeValue, integerOption, zxid } from '../../base/options/validate.js';
-import type { Origin } from '../../engine/shared/operation.js';
+import type { Origin } from '../../engine/shared/pipeline-operation.js';
 import { INTERNALS, ON_INTERNALS, type Internals, type OnInternalsOption } from '../internals.js';
 
 const CHILDREN_OPTION_NAMES = [...READ_OPTION_NAMES, 'withStat', 'withData', 'pageSize', 'startAfter'];

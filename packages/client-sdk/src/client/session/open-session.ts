@@ -4,9 +4,9 @@ import { checkCallOptions } from '../../base/options/call-arguments.js';
 import type { Caller } from '../../engine/caller.js';
 import { badArguments, flag, integerOption } from '../../base/options/validate.js';
 import type { SessionOptions } from '../api/session.js';
-import { SteadyClock } from './steady-clock.js';
+import { SteadyClock } from './sleep-aware-clock.js';
 import { ZklSession } from './zkl-session.js';
-import { IGNORED_BY_HANDOVERS } from '../../base/call-markers/internal-call.js';
+import { IGNORED_BY_HANDOVERS } from '../../base/call-markers/ignored-by-handovers.js';
 
 const SECRET_BYTES = 32;
 /** A server with a policy rounds session timeouts by up to this much. */

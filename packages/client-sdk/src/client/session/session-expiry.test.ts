@@ -3,9 +3,9 @@ import { AttachResponseSchema, Outcome } from '@zkl/protocol';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ClusterAccess } from '../../engine/cluster-access.js';
 import { resolveOptions } from '../../engine/shared/resolve-options.js';
-import { STREAMING } from '../../engine/stream/connection/streaming.js';
+import { STREAMING } from '../../engine/stream/connection/node-streaming-parts.js';
 import type { Channel, StreamListener } from '../../transport/channel/channel.js';
-import type { SteadyClock } from './steady-clock.js';
+import type { SteadyClock } from './sleep-aware-clock.js';
 import { ZklSession } from './zkl-session.js';
 
 const TIMEOUT_MS = 10_000;

@@ -1,5 +1,5 @@
 import { withResolvers } from '../../base/promises/with-resolvers.js';
-import type { Diagnostics } from '../../engine/shared/diagnostics.js';
+import type { Diagnostics } from '../../engine/shared/background-diagnostics.js';
 import { Listeners } from '../../engine/shared/listeners.js';
 
 /**

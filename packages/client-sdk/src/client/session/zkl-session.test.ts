@@ -1,10 +1,10 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { STREAMING } from '../../engine/stream/connection/streaming.js';
+import { STREAMING } from '../../engine/stream/connection/node-streaming-parts.js';
 import { ClusterAccess } from '../../engine/cluster-access.js';
 import { resolveOptions } from '../../engine/shared/resolve-options.js';
-import { StreamServer } from '../../testing/stream-server.js';
+import { StreamServer } from '../../testing/fake-stream-server.js';
 import type { SessionState } from '../api/session.js';
-import { SteadyClock } from './steady-clock.js';
+import { SteadyClock } from './sleep-aware-clock.js';
 import { ZklSession } from './zkl-session.js';
 
 const ended: (() => void)[] = [];

@@ -3,7 +3,7 @@
  * before the cluster expires it, even when the holder is disconnected or paused. The session
  * therefore sends heartbeats, computes its own earlier expiry from the confirmed ones
  * (`expiry-clock.ts`), and measures it on a clock that keeps running in system sleep
- * (`steady-clock.ts`).
+ * (`sleep-aware-clock.ts`).
  */
 
 import { SessionService } from '@zkl/protocol/lean';
@@ -26,9 +26,9 @@ import { ExpiryClock } from './expiry-clock.js';
 import { pingDelayMs } from './ping-delay.js';
 import type { Session, SessionState } from '../api/session.js';
 import { StateFeed } from './state-feed.js';
-import type { SteadyClock } from './steady-clock.js';
-import { backgroundTimeout, ProcessHold } from '../../base/runtime/process-hold.js';
-import { IGNORED_BY_HANDOVERS, isInternalCall } from '../../base/call-markers/internal-call.js';
+import type { SteadyClock } from './sleep-aware-clock.js';
+import { backgroundTimeout, ProcessHold } from '../../base/runtime/keep-process-alive.js';
+import { IGNORED_BY_HANDOVERS, isInternalCall } from '../../base/call-markers/ignored-by-handovers.js';
 
 /** The error codes which mean that this client can no longer use the session. */
 const FINAL_CODES: ReadonlySet<string> = new Set(['SESSION_EXPIRED', 'SESSION_MOVED', 'AUTH_FAILED']);

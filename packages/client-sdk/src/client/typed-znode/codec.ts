@@ -1,5 +1,5 @@
 import type { DataInput } from '../../base/api/call-options.js';
-import { decodeText } from '../../engine/codec/data.js';
+import { decodeText } from '../../engine/codec/znode-data.js';
 import { makeError } from '../../base/api/zkl-error.js';
 import { badArguments, describeValue } from '../../base/options/validate.js';
 import { draftJson } from './json-draft.js';

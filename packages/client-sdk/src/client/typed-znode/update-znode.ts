@@ -4,7 +4,7 @@ import { isZklError, makeError } from '../../base/api/zkl-error.js';
 import type { ZnodeCalls } from '../../base/api/znode-calls.js';
 import { takeTurn } from './update-queue.js';
 import { compoundUpdate } from '../compound-write.js';
-import { requireData } from '../../engine/codec/data.js';
+import { requireData } from '../../engine/codec/znode-data.js';
 
 /** One read-modify-write. */
 export interface ZnodeUpdate<T> {

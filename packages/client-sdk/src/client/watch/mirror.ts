@@ -1,6 +1,6 @@
 import { attemptsOfRead, replacedError } from '../../transport/errors/call-failure.js';
 import type { Caller } from '../../engine/caller.js';
-import { decodeText } from '../../engine/codec/data.js';
+import { decodeText } from '../../engine/codec/znode-data.js';
 import { onlyKnown } from '../../base/options/validate.js';
 import { joinSignals, type JoinedSignal } from '../../base/signals/join-signals.js';
 import type { Stat } from '../../base/api/results.js';
@@ -8,9 +8,9 @@ import type { Mirror, MirrorChange, MirrorNode, MirrorOptions } from '../../base
 import type { ChangeEvent, WatchStep } from '../../base/api/watch.js';
 import { ZklWatch } from './zkl-watch.js';
 import { isZklError } from '../../base/api/zkl-error.js';
-import type { Diagnostics } from '../../engine/shared/diagnostics.js';
+import type { Diagnostics } from '../../engine/shared/background-diagnostics.js';
 import { Listeners } from '../../engine/shared/listeners.js';
-import { outsideTasks } from '../../engine/work/tasks.js';
+import { outsideTasks } from '../../engine/work/async-task-context.js';
 
 /** {@link Calls.mirror} */
 export async function openMirror(caller: Caller, path: string, options: MirrorOptions): Promise<Mirror> {

@@ -7,7 +7,7 @@ import {
   type WatchEvent as ProtoEvent,
 } from '@zkl/protocol/lean';
 import type { ChangeType } from '@zkl/wire';
-import { ownBytes } from '../../engine/codec/data.js';
+import { ownBytes } from '../../engine/codec/znode-data.js';
 import { toStat } from '../../engine/codec/results.js';
 import { toWireStat } from '../../engine/codec/wire-stat.js';
 import type { SharedBatch } from '../../engine/stream/watches/shared-batch.js';

@@ -26,9 +26,9 @@ import { WatchBatches } from './watch-batches.js';
 import type { OperationPipeline } from '../../engine/stream/operation-pipeline.js';
 import type { StreamWatch } from '../../engine/stream/watches/watch-registration.js';
 import type { ReadyOptions, Watch, WatchEvent, WatchOptions, WatchStep } from '../../base/api/watch.js';
-import { closedError, type Drain } from '../../engine/work/drain.js';
-import { interrupt, type Task } from '../../engine/work/tasks.js';
-import { isInternalCall } from '../../base/call-markers/internal-call.js';
+import { closedError, type Drain } from '../../engine/work/shutdown-drain.js';
+import { interrupt, type Task } from '../../engine/work/async-task-context.js';
+import { isInternalCall } from '../../base/call-markers/ignored-by-handovers.js';
 import { refuseArguments } from '../../base/options/call-arguments.js';
 
 const OPTION_NAMES = [

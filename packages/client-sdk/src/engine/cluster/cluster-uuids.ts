@@ -14,7 +14,7 @@ import {
   type KnownIdentity,
   type ReportedIdentity,
 } from './reported-identity.js';
-import { backgroundTimeout } from '../../base/runtime/process-hold.js';
+import { backgroundTimeout } from '../../base/runtime/keep-process-alive.js';
 
 /** How long a server may take to report its cluster UUID, in milliseconds. */
 const ASK_TIMEOUT_MS = 2_000;

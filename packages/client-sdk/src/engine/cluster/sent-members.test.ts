@@ -3,7 +3,7 @@ import { AttachResponseSchema, Outcome } from '@zkl/protocol';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { createClientOver } from '../../client/create-client-over.js';
-import { StreamServer } from '../../testing/stream-server.js';
+import { StreamServer } from '../../testing/fake-stream-server.js';
 import type { OpenChannel, StreamListener } from '../../transport/channel/channel.js';
 
 const NEW_MEMBERS = { leader: { epoch: 1, membersZxid: 5n, members: [{ serverId: 2, address: '127.0.0.1:2' }] } };

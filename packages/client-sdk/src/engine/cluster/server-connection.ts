@@ -1,5 +1,5 @@
 import type { Channel } from '../../transport/channel/channel.js';
-import { backgroundTimeout } from '../../base/runtime/process-hold.js';
+import { backgroundTimeout } from '../../base/runtime/keep-process-alive.js';
 
 /** In milliseconds. Only tests change these. */
 export const IDLE_DELAYS = {

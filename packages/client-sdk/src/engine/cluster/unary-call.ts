@@ -22,7 +22,7 @@ import {
   type CallAttempts,
   type Failure,
 } from '../../transport/errors/call-failure.js';
-import { Liveness, type Health } from './liveness.js';
+import { Liveness, type Health } from './server-liveness-check.js';
 import { MalformedReply, viewOf, type UnaryRequest, type ReplyView } from './unary-request.js';
 import { isTooLate } from './too-late-to-retry.js';
 import { explained, garbled, isUnknownMethod } from '../../transport/channel/call-results.js';

@@ -21,8 +21,8 @@ import type {
   Stat,
   WriteResult,
 } from '../../base/api/results.js';
-import type { Origin } from '../shared/operation.js';
-import { decodeText, ownBytes } from './data.js';
+import type { Origin } from '../shared/pipeline-operation.js';
+import { decodeText, ownBytes } from './znode-data.js';
 import { toBigint } from '../../base/zxid.js';
 
 /** Narrows a reply to the expected kind. @throws {@link MalformedReply} */

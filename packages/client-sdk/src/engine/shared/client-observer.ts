@@ -1,5 +1,5 @@
 import type { WatchStep } from '../../base/api/watch.js';
-import type { ObservedOperation, Operation } from './operation.js';
+import type { ObservedOperation, Operation } from './pipeline-operation.js';
 
 /** One attempt of a scheduled job. */
 export interface ObservedRun {

@@ -12,8 +12,8 @@ import type { ClientOptions } from '../../base/api/client-options.js';
 import { parseConnectionString } from '../../base/options/connection-string.js';
 import { requirePath } from '../../base/options/path.js';
 import { badArguments, flag, onlyKnown, describeValue, integerOption } from '../../base/options/validate.js';
-import { Diagnostics, type DefaultWarning } from './diagnostics.js';
-import { Drain, DRAIN_TIMEOUT_MS_DEFAULT } from '../work/drain.js';
+import { Diagnostics, type DefaultWarning } from './background-diagnostics.js';
+import { Drain, DRAIN_TIMEOUT_MS_DEFAULT } from '../work/shutdown-drain.js';
 
 /** The maximum number of configured endpoints. */
 const ENDPOINTS_MAX = 64;

@@ -1,5 +1,5 @@
-import type { Operation } from '../shared/operation.js';
-import { enclosingTasks } from '../work/tasks.js';
+import type { Operation } from '../shared/pipeline-operation.js';
+import { enclosingTasks } from '../work/async-task-context.js';
 
 /** How much later than its deadline an operation may time out, in milliseconds. */
 const COARSENESS_MS = 5;

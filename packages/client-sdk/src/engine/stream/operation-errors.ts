@@ -11,7 +11,7 @@ import {
 } from '../../transport/errors/call-failure.js';
 import { toBigint } from '../../base/zxid.js';
 import { isZklError, makeError, type ZklError } from '../../base/api/zkl-error.js';
-import type { Operation } from '../shared/operation.js';
+import type { Operation } from '../shared/pipeline-operation.js';
 import type { Refusal } from '../../transport/channel/channel.js';
 
 /** The hint for a call that times out although its server is sending or receiving. */

@@ -45,16 +45,22 @@ import { WriteIdentity } from './writes/write-identity.js';
 import { StreamWatches } from './watches/stream-watches.js';
 import type { StreamLockWaiters, Turn } from './connection/stream-lock-waiters.js';
 import { ExchangeStream } from './connection/exchange-stream.js';
-import { controlOperation, noOperation, Operation, type OperationBody, type ToResult } from '../shared/operation.js';
+import {
+  controlOperation,
+  noOperation,
+  Operation,
+  type OperationBody,
+  type ToResult,
+} from '../shared/pipeline-operation.js';
 import { OperationQueue } from './operation-queue.js';
 import { OperationWriter } from './operation-writer.js';
 import { preferLeaderForWatch } from './connection/leader-affinity.js';
 import { WatchRequests } from './watches/watch-requests.js';
 import type { StreamWatch } from './watches/watch-registration.js';
-import { sizesOf, valueError } from './writes/write-sizes.js';
+import { sizesOf, valueError } from './writes/size-limit-errors.js';
 import type { RetryRounds } from '../cluster/retry-rounds.js';
-import { backgroundTimeout, ProcessHold } from '../../base/runtime/process-hold.js';
-import { isInternalCall } from '../../base/call-markers/internal-call.js';
+import { backgroundTimeout, ProcessHold } from '../../base/runtime/keep-process-alive.js';
+import { isInternalCall } from '../../base/call-markers/ignored-by-handovers.js';
 import { PipelineProgress } from './pipeline-progress.js';
 import type { WatchProgress } from './watches/watch-progress.js';
 

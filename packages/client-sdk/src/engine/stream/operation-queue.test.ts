@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
-import { controlOperation, Operation } from '../shared/operation.js';
+import { controlOperation, Operation } from '../shared/pipeline-operation.js';
 import { OperationQueue } from './operation-queue.js';
-import { SharedWindow } from './shared-window.js';
+import { SharedWindow } from './shared-send-window.js';
 
 const LIMITS = {
   writesInFlightMax: 10,

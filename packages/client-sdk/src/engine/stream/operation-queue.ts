@@ -1,6 +1,6 @@
 import type { ResolvedOptions } from '../shared/resolve-options.js';
 import { isTooLate } from '../cluster/too-late-to-retry.js';
-import { OperationList, type Operation } from '../shared/operation.js';
+import { OperationList, type Operation } from '../shared/pipeline-operation.js';
 import { ResendPacer } from './resend-pacer.js';
 
 /** The maximum total size of the writes queued in the client, in bytes. */

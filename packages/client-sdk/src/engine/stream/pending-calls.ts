@@ -3,7 +3,7 @@ import { MalformedReply } from '../cluster/unary-request.js';
 import { onAbort } from '../../base/signals/on-abort.js';
 import { Deadlines } from './deadlines.js';
 import { attemptsOf } from './operation-errors.js';
-import type { Operation, Origin } from '../shared/operation.js';
+import type { Operation, Origin } from '../shared/pipeline-operation.js';
 import { malformedReplyError } from '../../transport/errors/call-failure.js';
 import { recaptureStack } from '../../base/api/zkl-error.js';
 

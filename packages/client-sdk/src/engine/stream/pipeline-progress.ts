@@ -1,6 +1,6 @@
-import type { Operation } from '../shared/operation.js';
+import type { Operation } from '../shared/pipeline-operation.js';
 import { AbandonedWrites } from './writes/abandoned-writes.js';
-import type { WriteOrigins } from './writes/write-origins.js';
+import type { WriteOrigins } from './writes/write-task-attribution.js';
 import type { OperationQueue } from './operation-queue.js';
 import { PendingWrites } from './writes/pending-writes.js';
 import { ReplyWaits, type Prober } from './reply-waits.js';

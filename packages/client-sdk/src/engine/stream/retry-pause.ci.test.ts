@@ -1,7 +1,7 @@
 // @module-tag stepped-clock
 import { expect, it, vi } from 'vitest';
 import { createClientOver } from '../../client/create-client-over.js';
-import { StreamServer } from '../../testing/stream-server.js';
+import { StreamServer } from '../../testing/fake-stream-server.js';
 
 vi.mock('../../base/backoff.js', () => ({ backoffMs: () => 600_000 }));
 

@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { createClientOver } from '../../client/create-client-over.js';
-import { StreamServer } from '../../testing/stream-server.js';
+import { StreamServer } from '../../testing/fake-stream-server.js';
 import type { Caller } from '../caller.js';
 
 it('settles a call that waited for the stream before a later one with the same reply message', async () => {

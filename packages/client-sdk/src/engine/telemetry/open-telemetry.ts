@@ -6,10 +6,10 @@
 import { failSpan, quietly, telemetryProblem, type TelemetrySpan, type TelemetryTracer } from '@zkl/wire';
 import type { TelemetryOptions } from '../../base/api/telemetry-options.js';
 import { badArguments } from '../../base/options/validate.js';
-import type { Operation } from '../shared/operation.js';
+import type { Operation } from '../shared/pipeline-operation.js';
 import { ClientInstruments, LOCK_HOLD, LOCK_WAIT } from './client-instruments.js';
 import type { ClientObserver, ObservedRun } from '../shared/client-observer.js';
-import { Observation } from './observation.js';
+import { Observation } from './span-metrics-recorder.js';
 
 /** Span options, with the numeric values of OpenTelemetry's `SpanKind`. */
 const INTERNAL = { kind: 0 };

@@ -1,4 +1,4 @@
-import { decodeText } from '../../engine/codec/data.js';
+import { decodeText } from '../../engine/codec/znode-data.js';
 import { type KeepLatest, type Layout, parentOf, type ZnodeValue, type ZnodeChange } from '../internal/znode-layout.js';
 
 /** Follows the path of a fenced znode. That child has the highest fencing token. */

@@ -1,5 +1,5 @@
 import { onAbort } from '../../base/signals/on-abort.js';
-import type { Drain } from '../../engine/work/drain.js';
+import type { Drain } from '../../engine/work/shutdown-drain.js';
 
 /**
  * Acquires something that would outlive the client, such as a lease. If the signal is aborted

@@ -1,5 +1,5 @@
 /** The two waits of `engine/handover.ts`, for the client, session or wrapper that a recipe has. */
-import { ifPermitted } from '../../base/runtime/if-permitted.js';
+import { ifPermitted } from '../../base/runtime/try-node-api.js';
 import { dispose } from '../../base/signals/join-signals.js';
 import type { HandoverOptions } from '../../engine/handover.js';
 import { internalsOf } from './internals-of.js';

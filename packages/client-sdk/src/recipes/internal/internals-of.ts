@@ -2,7 +2,7 @@
  * Finds the {@link Internals} behind the first argument of a recipe. That need not be the client
  * itself: the declared types allow an object with just a few of its methods.
  */
-import { ifPermitted } from '../../base/runtime/if-permitted.js';
+import { ifPermitted } from '../../base/runtime/try-node-api.js';
 import { joinSignals } from '../../base/signals/join-signals.js';
 import { onAbort } from '../../base/signals/on-abort.js';
 import type { Client } from '../../client/api/client.js';
@@ -16,9 +16,9 @@ import {
   type OnInternalsOption,
   type SessionInternals,
 } from '../../client/internals.js';
-import { Diagnostics } from '../../engine/shared/diagnostics.js';
+import { Diagnostics } from '../../engine/shared/background-diagnostics.js';
 import { TIMEOUT_MS_DEFAULT } from '../../engine/shared/resolve-options.js';
-import { Drain } from '../../engine/work/drain.js';
+import { Drain } from '../../engine/work/shutdown-drain.js';
 
 type Carrier = object & { readonly [INTERNALS]?: Internals; transaction?(): Carrier };
 

@@ -6,7 +6,7 @@ import { onAbort } from '../../base/signals/on-abort.js';
 import type { Watch, WatchEvent } from '../../base/api/watch.js';
 import { drainOf, internalsOf } from './internals-of.js';
 import type { CallOptions } from '../../base/api/call-options.js';
-import { closedError, type Wait } from '../../engine/work/drain.js';
+import { closedError, type Wait } from '../../engine/work/shutdown-drain.js';
 
 /**
  * Settles like `promise`, or rejects with the signal's reason if the signal is aborted first. The

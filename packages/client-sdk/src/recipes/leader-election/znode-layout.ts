@@ -1,4 +1,4 @@
-import { decodeText } from '../../engine/codec/data.js';
+import { decodeText } from '../../engine/codec/znode-data.js';
 import type { ZnodeVersion } from '../internal/znode-layout.js';
 
 /** The value of an election's container, by which tools tell it from that of a lock. */

@@ -6,7 +6,7 @@ import type { Client } from '../../client/api/client.js';
 import { convert, encodeEdit, type Codec } from '../../client/typed-znode/codec.js';
 import type { UpdateResult } from '../../client/typed-znode/typed-node.js';
 import { sharedDeadline, updateZnode } from '../../client/typed-znode/update-znode.js';
-import { deepCopy } from './protected-value.js';
+import { deepCopy } from './defensive-copy.js';
 
 /** The writes of one live value. Each reads the znode first, so that it knows what it replaces. */
 export class LiveWriter<T> {

@@ -2,7 +2,7 @@ import { setImmediate as settle } from 'node:timers/promises';
 import type { TurnReply } from '@zkl/wire';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { withResolvers } from '../../base/promises/with-resolvers.js';
-import { MemoryQueue, QUEUE_PATH } from '../../testing/memory-queue.js';
+import { MemoryQueue, QUEUE_PATH } from '../../testing/memory-lock-queue.js';
 import { Contender, acquireIfFree, untilFirst, type QueueOptions } from './contender.js';
 import { QUEUE_PAGE_SIZE } from './entries-ahead.js';
 

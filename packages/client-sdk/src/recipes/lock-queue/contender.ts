@@ -13,8 +13,8 @@ import { readFront, type Front } from './queue-front.js';
 import { trackHolder, trackWait, type HolderKind } from './self-deadlock.js';
 import { createEntry, type OwnEntry, type EntryOptions } from './create-entry.js';
 import { waitLimitOf, untilAborted } from '../internal/until-aborted.js';
-import { closedError } from '../../engine/work/drain.js';
-import { IGNORED_BY_HANDOVERS } from '../../base/call-markers/internal-call.js';
+import { closedError } from '../../engine/work/shutdown-drain.js';
+import { IGNORED_BY_HANDOVERS } from '../../base/call-markers/ignored-by-handovers.js';
 import { afterHandovers, handOver, takeOver } from '../internal/handover.js';
 
 /** The queue to join, and the entries to wait for. */

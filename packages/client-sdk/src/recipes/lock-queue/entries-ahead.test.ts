@@ -1,6 +1,6 @@
 import { parseEntryName } from '@zkl/wire/internal';
 import { expect, it, vi } from 'vitest';
-import { MemoryQueue, QUEUE_PATH } from '../../testing/memory-queue.js';
+import { MemoryQueue, QUEUE_PATH } from '../../testing/memory-lock-queue.js';
 import { EntriesAhead } from './entries-ahead.js';
 import { readFront } from './queue-front.js';
 

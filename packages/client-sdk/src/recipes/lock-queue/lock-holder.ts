@@ -2,7 +2,7 @@ import type { CallOptions } from '../../base/api/call-options.js';
 import { checkArguments, checkCallOptions, checkClient } from '../../base/options/call-arguments.js';
 import { requirePath } from '../../base/options/path.js';
 import type { Client } from '../../client/api/client.js';
-import { decodeText } from '../../engine/codec/data.js';
+import { decodeText } from '../../engine/codec/znode-data.js';
 import { requireTimeout } from '../../engine/shared/resolve-options.js';
 import { diagnosticsOf } from '../internal/internals-of.js';
 import { readFront, type Front } from './queue-front.js';

@@ -5,10 +5,10 @@
  * A holder that is a function has an async context, which tells whether the waiter is inside it. A
  * handle has none, so any later waiter of its client may be the task that holds it.
  */
-import { backgroundTimeout } from '../../base/runtime/process-hold.js';
+import { backgroundTimeout } from '../../base/runtime/keep-process-alive.js';
 import { dispose } from '../../base/signals/join-signals.js';
-import type { Diagnostics } from '../../engine/shared/diagnostics.js';
-import { enclosingTasks, isRunning, type Task } from '../../engine/work/tasks.js';
+import type { Diagnostics } from '../../engine/shared/background-diagnostics.js';
+import { enclosingTasks, isRunning, type Task } from '../../engine/work/async-task-context.js';
 import { internalsOf } from '../internal/internals-of.js';
 
 /** Whether the application holds a lock for the time of a function, or until it calls `release`. */

@@ -6,9 +6,9 @@ import { deferCleanup } from '../internal/defer-cleanup.js';
 import { pause } from '../internal/retry.js';
 import { RECIPE_CALL_OPTIONS } from '../internal/ownership/own-znode.js';
 import { assignPartitions, candidatesOf, type Assignment, type WorkerRecord } from './assignor.js';
-import { formatAssignment, parseAssignment, parseWorker, WORKER_PREFIX } from './records.js';
+import { formatAssignment, parseAssignment, parseWorker, WORKER_PREFIX } from './znode-json-formats.js';
 import { untilAborted } from '../internal/until-aborted.js';
-import { IGNORED_BY_HANDOVERS } from '../../base/call-markers/internal-call.js';
+import { IGNORED_BY_HANDOVERS } from '../../base/call-markers/ignored-by-handovers.js';
 
 /**
  * Keeps the assignment in the znode `path` up to date with the workers, which are its children.

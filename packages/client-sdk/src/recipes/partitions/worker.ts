@@ -1,6 +1,6 @@
 import type { Session } from '../../client/api/session.js';
 import { isZklError } from '../../base/api/zkl-error.js';
-import { decodeText } from '../../engine/codec/data.js';
+import { decodeText } from '../../engine/codec/znode-data.js';
 import { joinSignals } from '../../base/signals/join-signals.js';
 import { onAbort } from '../../base/signals/on-abort.js';
 import { Contender } from '../lock-queue/contender.js';
@@ -10,9 +10,9 @@ import { isTransient, pause } from '../internal/retry.js';
 import { RECIPE_CALL_OPTIONS } from '../internal/ownership/own-znode.js';
 import { DeletionWatch } from '../internal/ownership/deletion-watch.js';
 import { coordinate } from './coordinator.js';
-import { formatWorker, parseAssignment, WORKER_PREFIX, WORKERS } from './records.js';
-import { Work, type Ownership } from '../../engine/work/work.js';
-import { IGNORED_BY_HANDOVERS } from '../../base/call-markers/internal-call.js';
+import { formatWorker, parseAssignment, WORKER_PREFIX, WORKERS } from './znode-json-formats.js';
+import { Work, type Ownership } from '../../engine/work/run-user-function.js';
+import { IGNORED_BY_HANDOVERS } from '../../base/call-markers/ignored-by-handovers.js';
 import { rewordError } from '../internal/reword-error.js';
 
 /**

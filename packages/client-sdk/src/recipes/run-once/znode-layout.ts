@@ -1,4 +1,4 @@
-import { decodeText } from '../../engine/codec/data.js';
+import { decodeText } from '../../engine/codec/znode-data.js';
 import { type KeepLatest, type Layout, parentOf } from '../internal/znode-layout.js';
 
 /** Follows the path of a job. Each child is the record of a slot, with the token of its run. */

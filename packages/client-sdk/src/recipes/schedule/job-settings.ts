@@ -1,6 +1,6 @@
 import { SESSION_TIMEOUT_MS_MAX } from '@zkl/wire';
 import { badArguments, onlyKnown, describeValue, integerOption } from '../../base/options/validate.js';
-import { rejectAmbiguity, rejectShiftedFields } from './cron/ambiguity.js';
+import { rejectAmbiguity, rejectShiftedFields } from './cron/reject-ambiguous-expressions.js';
 import { withExplicitRanges } from './cron/cron-fields.js';
 import type { Expression } from './record/job-record.js';
 import { jobPath, SCHEDULES_PATH } from './record/job-znodes.js';

@@ -3,7 +3,7 @@ import { bindContext } from '../../base/runtime/async-context.js';
 import { checkClient, checkSetupArguments } from '../../base/options/call-arguments.js';
 import { badArguments, onlyKnown, describeValue } from '../../base/options/validate.js';
 import type { Client } from '../../client/api/client.js';
-import { outsideTasks } from '../../engine/work/tasks.js';
+import { outsideTasks } from '../../engine/work/async-task-context.js';
 import {
   DEFINITION_FIELDS,
   JobList,

@@ -1,4 +1,4 @@
-import { decodeText } from '../../engine/codec/data.js';
+import { decodeText } from '../../engine/codec/znode-data.js';
 import { type KeepLatest, type Layout, NEVER, parentOf, type ZnodeValue } from '../internal/znode-layout.js';
 import { type JobRecord, parseObject } from './record/job-record.js';
 import { INSTANCES, LISTED_DATA, PAUSED, RESUMED, RUN_NOW, RUNNERS_ZNODE, RUNNERS_DATA } from './record/job-znodes.js';

@@ -2,7 +2,7 @@ import { captureContext, type Context } from '../../base/runtime/async-context.j
 import { onAbort } from '../../base/signals/on-abort.js';
 import { withResolvers } from '../../base/promises/with-resolvers.js';
 import type { Session } from '../../client/api/session.js';
-import { outsideTasks } from '../../engine/work/tasks.js';
+import { outsideTasks } from '../../engine/work/async-task-context.js';
 import { afterHandovers } from '../internal/handover.js';
 import type { SessionHolding } from '../internal/ownership/holding.js';
 import { internalsOf } from '../internal/internals-of.js';

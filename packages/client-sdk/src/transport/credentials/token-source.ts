@@ -4,7 +4,7 @@ import type { Failed } from '../channel/channel.js';
 import type { EndpointAddress } from '../../base/options/endpoint-address.js';
 import { ownRefusal } from '../errors/call-failure.js';
 import { badArguments, flag, onlyKnown } from '../../base/options/validate.js';
-import { backgroundTimeout } from '../../base/runtime/process-hold.js';
+import { backgroundTimeout } from '../../base/runtime/keep-process-alive.js';
 import { bindContext } from '../../base/runtime/async-context.js';
 import { redactText } from '../../base/redaction/error-text.js';
 

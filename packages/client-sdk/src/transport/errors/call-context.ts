@@ -108,7 +108,7 @@ export class CallContext {
 
 /**
  * Waits for the client's housekeeping as part of a call. Awaiting it directly would ignore the
- * call's signal, and let the process exit meanwhile: see `process-hold.ts`.
+ * call's signal, and let the process exit meanwhile: see `keep-process-alive.ts`.
  */
 export function awaitHousekeeping<T>(context: CallContext, done: Promise<T>): Promise<Waited<T>> {
   return context.wait<T>(Number.POSITIVE_INFINITY, (resolve) => {

@@ -1,6 +1,6 @@
 import type { LookupAddress, LookupOptions, Resolver } from 'node:dns';
 import type { Socket } from 'node:net';
-import { isServiceName } from '../../base/options/service-name.js';
+import { isServiceName } from '../../base/options/srv-record-name.js';
 import { loadBuiltin } from '../connection/load-builtin.js';
 import type { Dial } from './dial.js';
 import { SrvSelector } from './srv-selection.js';

@@ -17,7 +17,7 @@ import { DirectConnection } from '../direct/direct-connection.js';
 import { Http2Connection } from '../http2/http2-connection.js';
 import { Call } from '../connection/call.js';
 import { ClientTls } from './client-tls.js';
-import { closeAtEnd } from './close-at-end.js';
+import { closeAtEnd } from './close-socket-on-eof.js';
 import type { Connection, ConnectionEvents } from '../connection/connection.js';
 import { dialTo, hostOf, makeSocket, type Dial } from './dial.js';
 import { dialByName } from './dial-by-name.js';
@@ -37,7 +37,7 @@ type MakeConnection = (events: ConnectionEvents) => Connection;
  *
  * No request with an effect is sent before the server's greeting has arrived. A failure before then
  * (connection refused, wrong protocol, a hanging server) is therefore known to have had none. A
- * connection never keeps the process alive: see `process-hold.ts`.
+ * connection never keeps the process alive: see `keep-process-alive.ts`.
  */
 class NodeChannel implements Channel {
   readonly #token: ChannelTarget['token'];

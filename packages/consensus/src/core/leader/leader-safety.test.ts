@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { createContext, takeSent, zxidOf } from '../../testing/test-context.js';
+import { createContext, takeSent, zxidOf } from '../../testing/sample-core-context.js';
 import { Leader } from './leader.js';
 import type { AckEpoch, Standing } from '../messages.js';
-import { transferTicksMaxOf } from '../timing.js';
+import { transferTicksMaxOf } from '../tick-timeouts.js';
 import { COUNTER_MAX } from '../zxid.js';
 
 const [attempt, epoch] = [7, 5];

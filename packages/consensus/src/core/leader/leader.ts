@@ -26,7 +26,7 @@ import type {
 import { ProposalWindow } from './proposal-window.js';
 import { ReadBarriers } from './read-barrier.js';
 import type { ServerId } from '../server-id.js';
-import { transferTicksMaxOf } from '../timing.js';
+import { transferTicksMaxOf } from '../tick-timeouts.js';
 import { COUNTER_MAX, compareZxid, sameZxid, ZXID_ZERO, type Zxid } from '../zxid.js';
 
 const EMPTY_PAYLOAD = new Uint8Array(0);

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { createContext, zxidOf } from '../../testing/test-context.js';
+import { createContext, zxidOf } from '../../testing/sample-core-context.js';
 import { hasSlowLinks } from './step-down.js';
 import { LearnerProgress } from '../learner-progress.js';
-import { DEFAULT_TICKS } from '../timing.js';
+import { DEFAULT_TICKS } from '../tick-timeouts.js';
 
 const SECOND = 40;
 

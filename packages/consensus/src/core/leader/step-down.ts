@@ -5,7 +5,7 @@
 
 import type { CoreContext } from '../core-context.js';
 import type { LearnerProgress } from '../learner-progress.js';
-import { slowAppendTicksOf } from '../timing.js';
+import { slowAppendTicksOf } from '../tick-timeouts.js';
 import { compareZxid } from '../zxid.js';
 
 /**

@@ -1,9 +1,9 @@
 import type { ConsensusCore } from '../../core/consensus-core.js';
 import type { NodeLimits, NodeOptions } from '../options.js';
-import { joinOperations } from '../payload.js';
+import { joinOperations } from '../block-payload-codec.js';
 import type { Done, PendingWrites } from './pending-writes.js';
-import { checkBytes } from '../usage-checks.js';
-import { NO_BUDGET, type WorkBudget } from '../work-budget.js';
+import { checkBytes } from '../argument-checks.js';
+import { NO_BUDGET, type WorkBudget } from '../apply-work-budget.js';
 import { WriteQueue } from './write-queue.js';
 
 /** What a `Proposer` needs from its node. */

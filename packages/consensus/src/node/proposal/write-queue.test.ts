@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { NO_BUDGET, WorkBudget } from '../work-budget.js';
+import { NO_BUDGET, WorkBudget } from '../apply-work-budget.js';
 import { WriteQueue } from './write-queue.js';
 
 it.each([

@@ -1,6 +1,6 @@
-import { joinOperations } from '../payload.js';
+import { joinOperations } from '../block-payload-codec.js';
 import type { Done } from './pending-writes.js';
-import type { WorkBudget } from '../work-budget.js';
+import type { WorkBudget } from '../apply-work-budget.js';
 
 /** The writes that are proposed together as one block. */
 export interface WriteBatch<R> {

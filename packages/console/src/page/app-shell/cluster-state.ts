@@ -2,7 +2,7 @@
 import { computed, effect, signal, untracked } from '@preact/signals';
 import { Inspector, type Overview } from '@zkl/client-sdk/inspect';
 import { messageOf } from '../format.js';
-import { repeat } from './page-activity.js';
+import { repeat } from './poll-while-visible.js';
 import { mayInCluster, readableRoots } from './connection.js';
 import { route } from './router.js';
 

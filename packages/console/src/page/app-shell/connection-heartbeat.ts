@@ -1,7 +1,7 @@
 import { signal } from '@preact/signals';
 import { isZklError } from '@zkl/client-sdk/web';
 import { messageOf } from '../format.js';
-import { repeat } from './page-activity.js';
+import { repeat } from './poll-while-visible.js';
 import { client, recordIdentity, refusal } from './connection.js';
 import { isProxied } from './credentials.js';
 

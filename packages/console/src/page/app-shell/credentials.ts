@@ -2,7 +2,7 @@
 import { batch } from '@preact/signals';
 import type { Client } from '@zkl/client-sdk/web';
 import { adoptClient, caller, connect, forgetCaller, isOtherCaller, recordIdentity } from './connection.js';
-import { originStorage, tabStorage, TOKEN_KEY } from './storage.js';
+import { originStorage, tabStorage, TOKEN_KEY } from './browser-storage.js';
 
 /**
  * The secret of `zkl console` is worthless once that process has ended, so it may outlive the tab.

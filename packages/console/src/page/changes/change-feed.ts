@@ -1,5 +1,5 @@
 import type { ChangeEvent } from '@zkl/client-sdk/web';
-import { parentOf } from '../paths.js';
+import { parentOf } from '../znode-paths.js';
 import { previewChange } from '../value/value-preview.js';
 
 /** The number of recent entries that are kept. */

@@ -1,7 +1,7 @@
 import { useLayoutEffect } from 'preact/hooks';
 import { clock } from '../format.js';
-import { useRows } from '../tree/use-rows.js';
-import { Empty } from '../ui/empty.js';
+import { useRows } from '../tree/use-virtual-rows.js';
+import { Empty } from '../ui/empty-state.js';
 import { PathLink } from '../ui/path-link.js';
 import { Zxid } from '../ui/zxid.js';
 import type { FeedEntry } from './change-feed.js';

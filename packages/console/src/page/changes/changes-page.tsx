@@ -6,7 +6,7 @@ import { may, readableRoots, refusal } from '../app-shell/connection.js';
 import { outage } from '../app-shell/connection-heartbeat.js';
 import { linkTo } from '../app-shell/view-links.js';
 import { navigate, route } from '../app-shell/router.js';
-import { isWithin } from '../paths.js';
+import { isWithin } from '../znode-paths.js';
 import { Icon } from '../ui/icon.js';
 import { ENTRIES_MAX, type FeedSnapshot } from './change-feed.js';
 import { ChangeTable } from './change-table.js';

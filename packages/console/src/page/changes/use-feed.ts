@@ -2,7 +2,7 @@ import { effect } from '@preact/signals';
 import type { WatchEvent } from '@zkl/client-sdk/web';
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import { messageOf } from '../format.js';
-import { repeat } from '../app-shell/page-activity.js';
+import { repeat } from '../app-shell/poll-while-visible.js';
 import { caller, client } from '../app-shell/connection.js';
 import { watchChanges, type WatchPosition } from '../tree/watch-changes.js';
 import { ChangeFeed, type FeedSnapshot } from './change-feed.js';

@@ -4,7 +4,7 @@ import { memberStateOf } from '../../status/quorum.js';
 import { gridValues } from './chart-scale.js';
 import { eventsOf } from './events.js';
 import { notesOf, summarizeHealth } from './health.js';
-import { isSafeToStop, lagOf } from './members.js';
+import { isSafeToStop, lagOf } from './member-summary.js';
 import { layOutRing, RING_WIDTH } from './ring-layout.js';
 
 const status = (fields: Partial<MemberStatus> = {}) =>

@@ -1,9 +1,9 @@
 import type { Note, Overview } from '@zkl/client-sdk/inspect';
 import type { Problem } from '../../status/find-problems.js';
-import { toleratedFailuresOf } from '../../status/peer-links.js';
+import { toleratedFailuresOf } from '../../status/voter-connectivity.js';
 import { isServing, majorityOf, memberStateOf, spareVotersOf, type MemberState } from '../../status/quorum.js';
 import { duration, plural } from '../format.js';
-import { votersOf } from './members.js';
+import { votersOf } from './member-summary.js';
 
 export interface Health {
   readonly tone: 'good' | 'warn' | 'bad';

@@ -1,7 +1,7 @@
 import type { MemberOverview, Overview } from '@zkl/client-sdk/inspect';
 import { client } from '../app-shell/connection.js';
 import { ConfirmDialog } from '../ui/confirm-dialog.js';
-import { votersOf } from './members.js';
+import { votersOf } from './member-summary.js';
 
 export interface MemberDialogProps {
   readonly overview: Overview;

@@ -6,7 +6,7 @@ import { bytes, count, epochClass, escapeControls, shortDuration } from '../form
 import { mayInCluster } from '../app-shell/connection.js';
 import { Zxid } from '../ui/zxid.js';
 import { RemoveDialog, TransferDialog, type MemberDialogProps } from './member-dialogs.js';
-import { classOf, isSafeToStop, lagOf, votersOf } from './members.js';
+import { classOf, isSafeToStop, lagOf, votersOf } from './member-summary.js';
 
 const COLUMNS = ['Server', 'Role', 'Safe to stop', 'Applied', 'Lag', 'Sessions', 'Log', 'Version', 'Uptime'];
 

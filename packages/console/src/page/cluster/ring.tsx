@@ -2,7 +2,7 @@ import type { MemberOverview, Overview } from '@zkl/client-sdk/inspect';
 import { isServing, memberStateOf } from '../../status/quorum.js';
 import { epochClass } from '../format.js';
 import { CROWN } from '../ui/icon.js';
-import { classOf } from './members.js';
+import { classOf } from './member-summary.js';
 import { layOutRing, RING_WIDTH, type Place } from './ring-layout.js';
 
 const reportsConnection = (from: MemberOverview, to: MemberOverview): boolean =>

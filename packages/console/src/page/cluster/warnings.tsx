@@ -1,10 +1,10 @@
 import { Inspector, type Overview } from '@zkl/client-sdk/inspect';
 import { readDataFacts, readOverview } from '@zkl/client-sdk/internal/facts';
 import { Info, TriangleAlert } from 'lucide';
-import type { ProblemName } from '../../status/catalog.js';
+import type { ProblemName } from '../../status/problem-catalog.js';
 import { findProblems, type Problem } from '../../status/find-problems.js';
 import { escapeControls, messageOf, plural } from '../format.js';
-import { usePolled } from '../app-shell/page-activity.js';
+import { usePolled } from '../app-shell/poll-while-visible.js';
 import { serverNowMs } from '../app-shell/cluster-state.js';
 import { readableRoots } from '../app-shell/connection.js';
 import { outage } from '../app-shell/connection-heartbeat.js';

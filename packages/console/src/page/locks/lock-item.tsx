@@ -2,16 +2,16 @@ import type { LockEntry, LockInfo, LockMode, SessionInfo } from '@zkl/client-sdk
 import { BookOpen, Crown, LayoutGrid, Lock, Ticket, TriangleAlert, type IconNode } from 'lucide';
 import type { ComponentChild } from 'preact';
 import { useState } from 'preact/hooks';
-import { conflictNote } from '../../texts/conflict-note.js';
+import { conflictNote } from '../../texts/lock-conflict-note.js';
 import { count, duration, escapeControls, hex, plural } from '../format.js';
 import { mayInCluster } from '../app-shell/connection.js';
 import { linkTo } from '../app-shell/view-links.js';
-import { nameOf } from '../paths.js';
+import { nameOf } from '../znode-paths.js';
 import { clientLabel } from '../sessions/client-label.js';
 import { SessionState } from '../sessions/session-state.js';
 import { Icon } from '../ui/icon.js';
 import { PathLink } from '../ui/path-link.js';
-import { describeData } from './describe-data.js';
+import { describeData } from './describe-holder-data.js';
 import { groupOf, type GroupRow, type LockRow } from './read-locks.js';
 
 const SHOWN_MAX = 3;

@@ -1,6 +1,6 @@
 /** Reads the locks that the page shows, and puts those that need attention first. */
 import { findDeadlocks, type Inspector, type ListLocksOptions, type LockInfo } from '@zkl/client-sdk/inspect';
-import { isWithin } from '../paths.js';
+import { isWithin } from '../znode-paths.js';
 import { isExpiring } from '../sessions/group-sessions.js';
 
 /** The number of rows. The partitions of a group are one row, and are read in larger pages. */

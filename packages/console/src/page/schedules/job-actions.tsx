@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks';
 import { escapeControls } from '../format.js';
 import { client, may } from '../app-shell/connection.js';
 import { navigate } from '../app-shell/router.js';
-import { nameOf, parentOf } from '../paths.js';
+import { nameOf, parentOf } from '../znode-paths.js';
 import { ConfirmDialog } from '../ui/confirm-dialog.js';
 import { jobCommand } from '../value/equivalent-commands.js';
 import { Time } from './job-facts.js';

@@ -2,7 +2,7 @@ import type { JobRun } from '@zkl/client-sdk/web';
 import { describeInstances } from '../../texts/job-summary.js';
 import { escapeControls, escapeLines } from '../format.js';
 import { may } from '../app-shell/connection.js';
-import { Empty } from '../ui/empty.js';
+import { Empty } from '../ui/empty-state.js';
 import { PathLink } from '../ui/path-link.js';
 import { JobActions } from './job-actions.js';
 import { durationOf, Expression, Outcome, State, Time, TimeFromNow } from './job-facts.js';

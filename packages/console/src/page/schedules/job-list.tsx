@@ -3,7 +3,7 @@ import { lastRunOf } from '../../texts/job-summary.js';
 import { count, escapeControls, escapeLines, plural } from '../format.js';
 import { linkTo } from '../app-shell/view-links.js';
 import { navigate } from '../app-shell/router.js';
-import { Empty } from '../ui/empty.js';
+import { Empty } from '../ui/empty-state.js';
 import { Pager, usePaging } from '../ui/pager.js';
 import { SearchField } from '../ui/search-field.js';
 import { durationOf, Expression, Outcome, State, TimeFromNow } from './job-facts.js';

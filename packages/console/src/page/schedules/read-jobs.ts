@@ -14,7 +14,7 @@ import type { Client, JobStatus } from '@zkl/client-sdk/web';
 import { isRunningLong, jobStates } from '../../texts/job-summary.js';
 import { serverNowMs } from '../app-shell/cluster-state.js';
 import { LOCAL } from '../app-shell/connection.js';
-import { childOf, nameOf, parentOf } from '../paths.js';
+import { childOf, nameOf, parentOf } from '../znode-paths.js';
 
 export interface Job extends JobStatus {
   readonly path: string;

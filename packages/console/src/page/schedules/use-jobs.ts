@@ -1,5 +1,5 @@
 import { useRef } from 'preact/hooks';
-import { usePolled, type Polled } from '../app-shell/page-activity.js';
+import { usePolled, type Polled } from '../app-shell/poll-while-visible.js';
 import { readableRoots } from '../app-shell/connection.js';
 import { readJobs, type Job } from './read-jobs.js';
 

@@ -1,6 +1,6 @@
 import { Inspector, type SessionInfo } from '@zkl/client-sdk/inspect';
 import { count, duration, escapeControls, hex, messageOf, plural } from '../format.js';
-import { usePolled } from '../app-shell/page-activity.js';
+import { usePolled } from '../app-shell/poll-while-visible.js';
 import { client } from '../app-shell/connection.js';
 import { ConfirmDialog } from '../ui/confirm-dialog.js';
 import { reportFailure } from '../ui/action-failures.js';

@@ -1,8 +1,8 @@
 import { Inspector } from '@zkl/client-sdk/inspect';
 import { count, hex, messageOf, plural } from '../format.js';
-import { usePolled } from '../app-shell/page-activity.js';
+import { usePolled } from '../app-shell/poll-while-visible.js';
 import { linkTo } from '../app-shell/view-links.js';
-import { Empty } from '../ui/empty.js';
+import { Empty } from '../ui/empty-state.js';
 import { EntryLink } from '../ui/path-link.js';
 import { clientLabel } from './client-label.js';
 import { SessionTable } from './session-table.js';

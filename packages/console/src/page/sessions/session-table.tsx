@@ -1,7 +1,7 @@
 import type { SessionInfo } from '@zkl/client-sdk/inspect';
 import { ChevronDown, ChevronRight } from 'lucide';
 import { useState } from 'preact/hooks';
-import { isDisconnected } from '../../texts/is-disconnected.js';
+import { isDisconnected } from '../../texts/is-session-disconnected.js';
 import { count, escapeControls, hex } from '../format.js';
 import { mayInCluster } from '../app-shell/connection.js';
 import { linkTo } from '../app-shell/view-links.js';

@@ -1,8 +1,8 @@
 import type { Client, WatchEvent, WatchOptions } from '@zkl/client-sdk/web';
 import { messageOf } from '../format.js';
-import { nameOf } from '../paths.js';
-import { loadRange } from './load-range.js';
-import { covers, updateRange, type NameRange } from './name-range.js';
+import { nameOf } from '../znode-paths.js';
+import { loadRange } from './load-child-names.js';
+import { covers, updateRange, type NameRange } from './child-name-range.js';
 import type { Listing } from './tree-rows.js';
 
 /** Changes are collected for this long, because applying a batch copies the list. */

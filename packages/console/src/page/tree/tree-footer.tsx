@@ -4,7 +4,7 @@ import { outage } from '../app-shell/connection-heartbeat.js';
 import { linkTo } from '../app-shell/view-links.js';
 import { route } from '../app-shell/router.js';
 import { draftPaths } from '../value/drafts.js';
-import type { RowStats } from './use-stats.js';
+import type { RowStats } from './use-znode-stats.js';
 
 export interface TreeFooterProps {
   readonly rowCount: number;

@@ -1,7 +1,7 @@
 import { NoNodeError, type Client, type WatchEvent } from '@zkl/client-sdk/web';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { childOf, nameOf, parentOf } from '../paths.js';
+import { childOf, nameOf, parentOf } from '../znode-paths.js';
 import { TreeModel } from './tree-model.js';
 
 type Change = Extract<WatchEvent, { path: string }>;

@@ -1,4 +1,4 @@
-import { childOf, isWithin, nameOf, parentOf } from '../paths.js';
+import { childOf, isWithin, nameOf, parentOf } from '../znode-paths.js';
 import { ChildList, type ListEnvironment } from './child-list.js';
 import { lowerBound } from './sorted-names.js';
 

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { childOf } from '../paths.js';
-import { keyAction } from './tree-keys.js';
+import { childOf } from '../znode-paths.js';
+import { keyAction } from './keyboard-navigation.js';
 import { TreeRows, type Listing } from './tree-rows.js';
 
 function listing(

@@ -1,5 +1,5 @@
-import { childOf, nameOf, parentOf } from '../paths.js';
-import type { NameRange } from './name-range.js';
+import { childOf, nameOf, parentOf } from '../znode-paths.js';
+import type { NameRange } from './child-name-range.js';
 import { lowerBound } from './sorted-names.js';
 
 /** What is known about the children of an expanded znode. */

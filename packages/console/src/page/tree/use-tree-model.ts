@@ -1,7 +1,7 @@
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
-import { repeat } from '../app-shell/page-activity.js';
-import { isWithin } from '../paths.js';
-import { NAMES_MAX } from './name-range.js';
+import { repeat } from '../app-shell/poll-while-visible.js';
+import { isWithin } from '../znode-paths.js';
+import { NAMES_MAX } from './child-name-range.js';
 import { TreeModel } from './tree-model.js';
 import { watchChanges } from './watch-changes.js';
 

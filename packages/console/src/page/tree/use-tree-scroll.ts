@@ -2,7 +2,7 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { TreeModel } from './tree-model.js';
 import { ROW_PX } from './tree-row.js';
 import type { TreeRows } from './tree-rows.js';
-import type { VirtualRows } from './use-rows.js';
+import type { VirtualRows } from './use-virtual-rows.js';
 
 /** The height of the bar that names the parent of the top rows, and covers them. */
 export const PARENT_BAR_PX = 34;

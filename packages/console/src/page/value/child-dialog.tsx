@@ -1,7 +1,7 @@
 import { escapeControls } from '../format.js';
 import { client, LOCAL } from '../app-shell/connection.js';
 import { navigate } from '../app-shell/router.js';
-import { childOf } from '../paths.js';
+import { childOf } from '../znode-paths.js';
 import { ConfirmDialog } from '../ui/confirm-dialog.js';
 import { draftOf, setDraft } from './drafts.js';
 

@@ -1,4 +1,4 @@
-import type { CreateSettings } from './writes.js';
+import type { CreateSettings } from './conditional-writes.js';
 
 export interface CreateForm {
   readonly mode: CreateSettings['mode'];

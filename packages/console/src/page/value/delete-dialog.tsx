@@ -2,13 +2,13 @@ import type { LockInfo } from '@zkl/client-sdk/inspect';
 import { findHeldLock } from '@zkl/client-sdk/internal/tools';
 import { useState } from 'preact/hooks';
 import { count, escapeControls, hex, plural } from '../format.js';
-import { usePolled } from '../app-shell/page-activity.js';
+import { usePolled } from '../app-shell/poll-while-visible.js';
 import { client, LOCAL, mayInCluster } from '../app-shell/connection.js';
 import { linkTo } from '../app-shell/view-links.js';
-import { nameOf } from '../paths.js';
+import { nameOf } from '../znode-paths.js';
 import { ConfirmDialog } from '../ui/confirm-dialog.js';
 import { deleteCommand } from './equivalent-commands.js';
-import { deleteZnode, type Znode } from './writes.js';
+import { deleteZnode, type Znode } from './conditional-writes.js';
 
 const POLL_MS = 3_000;
 const TWO_HOLDERS =

@@ -1,7 +1,7 @@
 /** The unsaved values of the current caller in this browser tab. */
 import { computed, signal } from '@preact/signals';
 import { caller } from '../app-shell/connection.js';
-import { draftKeyPrefix, tabStorage } from '../app-shell/storage.js';
+import { draftKeyPrefix, tabStorage } from '../app-shell/browser-storage.js';
 import { DraftStore, type Draft } from './draft-store.js';
 
 const store = computed(() =>

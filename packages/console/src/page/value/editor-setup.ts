@@ -6,7 +6,7 @@ import { searchKeymap } from '@codemirror/search';
 import { EditorState, type Extension } from '@codemirror/state';
 import { EditorView, highlightSpecialChars, keymap, lineNumbers } from '@codemirror/view';
 import { tags } from '@lezer/highlight';
-import { escapeCharacter, INVISIBLE } from './display-text.js';
+import { escapeCharacter, INVISIBLE } from './hex-and-diff-text.js';
 import type { Format } from './value-text.js';
 
 const colors = HighlightStyle.define([

@@ -3,7 +3,7 @@ import type { Quota } from '@zkl/client-sdk/web';
 import { INVISIBLE, shellQuote } from '../../texts/shell-quote.js';
 import { hex } from '../format.js';
 import { decodeText } from './value-text.js';
-import type { CreateSettings } from './writes.js';
+import type { CreateSettings } from './conditional-writes.js';
 
 /** A longer value is passed in a file. */
 const INLINE_BYTES_MAX = 80;

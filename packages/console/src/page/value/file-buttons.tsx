@@ -1,7 +1,7 @@
 import { Download, Upload } from 'lucide';
 import { useRef } from 'preact/hooks';
 import { messageOf } from '../format.js';
-import { nameOf } from '../paths.js';
+import { nameOf } from '../znode-paths.js';
 import { Icon } from '../ui/icon.js';
 
 export function DownloadButton({ path, data }: { readonly path: string; readonly data: Uint8Array }) {

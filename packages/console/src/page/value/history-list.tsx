@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks';
 import { bytes, clock, escapeControls, messageOf, zxidText } from '../format.js';
 import { Zxid } from '../ui/zxid.js';
 import { useHistory } from './use-znode.js';
-import type { Znode } from './writes.js';
+import type { Znode } from './conditional-writes.js';
 
 const PAGE_VERSIONS = 12;
 /** Every version comes with its data, so fewer versions of a large value are read. */

@@ -1,8 +1,8 @@
 import type { Client } from '@zkl/client-sdk/web';
-import { usePolled, type Polled } from '../app-shell/page-activity.js';
+import { usePolled, type Polled } from '../app-shell/poll-while-visible.js';
 import { LOCAL, may } from '../app-shell/connection.js';
-import { parentOf } from '../paths.js';
-import { Empty } from '../ui/empty.js';
+import { parentOf } from '../znode-paths.js';
+import { Empty } from '../ui/empty-state.js';
 import { undoCommand } from './equivalent-commands.js';
 
 const POLL_MS = 1_000;

@@ -1,7 +1,7 @@
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
 import { findSyntaxProblem } from '../../syntax.js';
 import { escapeControls, messageOf, plural } from '../format.js';
-import type { Polled } from '../app-shell/page-activity.js';
+import type { Polled } from '../app-shell/poll-while-visible.js';
 import { client } from '../app-shell/connection.js';
 import { ConfirmDialog } from '../ui/confirm-dialog.js';
 import { createCommand, setCommand } from './equivalent-commands.js';
@@ -10,7 +10,7 @@ import { DiffView } from './editor.js';
 import { parseTtl } from './form-numbers.js';
 import { useMissingParents } from './missing-znode.js';
 import { decodeText, equalData, type Format } from './value-text.js';
-import { createZnode, isSameWrite, replaceValue, type CreateSettings, type Znode } from './writes.js';
+import { createZnode, isSameWrite, replaceValue, type CreateSettings, type Znode } from './conditional-writes.js';
 
 /** A value that the user wants to write. */
 export type Proposal = { readonly data: Uint8Array | null } & (

@@ -2,7 +2,7 @@ import { useMemo, useState } from 'preact/hooks';
 import type { Draft } from './draft-store.js';
 import { draftOf, setDraft } from './drafts.js';
 import { decodeText, detectFormat, type Format } from './value-text.js';
-import type { Znode } from './writes.js';
+import type { Znode } from './conditional-writes.js';
 
 export interface Editing {
   readonly draft: ReturnType<typeof draftOf>;

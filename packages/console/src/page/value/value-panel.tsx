@@ -12,7 +12,7 @@ import { MissingZnode } from './missing-znode.js';
 import type { Proposal } from './review-dialog.js';
 import { useDraft, type Editing } from './use-draft.js';
 import { decodeText, detectFormat, encodeText, jsonProblem, type Format } from './value-text.js';
-import type { Znode } from './writes.js';
+import type { Znode } from './conditional-writes.js';
 
 type View = Format | 'Children';
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { diffSides, HEX_BYTES_MAX, hexDump } from './display-text.js';
+import { diffSides, HEX_BYTES_MAX, hexDump } from './hex-and-diff-text.js';
 import { indentJson } from './indent-json.js';
 import {
   decodeText,

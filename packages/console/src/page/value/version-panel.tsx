@@ -6,7 +6,7 @@ import { Icon } from '../ui/icon.js';
 import { DownloadButton } from './file-buttons.js';
 import { DiffView, HexView, TextEditor } from './lazy-views.js';
 import { decodeText, detectFormat, equalData } from './value-text.js';
-import type { Znode } from './writes.js';
+import type { Znode } from './conditional-writes.js';
 
 export interface VersionPanelProps {
   readonly path: string;

@@ -6,7 +6,7 @@ import { Icon } from '../ui/icon.js';
 import { ChildDialog } from './child-dialog.js';
 import { DeleteDialog } from './delete-dialog.js';
 import { QuotaDialog } from './quota-dialog.js';
-import type { Znode } from './writes.js';
+import type { Znode } from './conditional-writes.js';
 
 export interface ZnodeActionsProps {
   readonly path: string;

@@ -5,7 +5,7 @@ import { ago, bytes, count, duration, escapeControls, hex } from '../format.js';
 import { may, mayInCluster } from '../app-shell/connection.js';
 import { linkTo } from '../app-shell/view-links.js';
 import { Zxid } from '../ui/zxid.js';
-import type { Znode } from './writes.js';
+import type { Znode } from './conditional-writes.js';
 
 /** The path as a heading, with a link to each ancestor that the caller may read. */
 export function PathHeading({ path }: { readonly path: string }) {

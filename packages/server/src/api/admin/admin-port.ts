@@ -6,7 +6,7 @@ import { targetOf } from '../http/request-target.js';
 import { DescriptorReserve } from '../port/descriptor-reserve.js';
 import { oneAtATime } from '../port/pipelining.js';
 import type { Logger } from '../../base/logging/logger.js';
-import { formatAddress, type MemberAddress } from '../../options/members.js';
+import { formatAddress, type MemberAddress } from '../../options/parse-member-addresses.js';
 import { PortError, portErrorOf } from '../../base/errors/port-error.js';
 
 /** The server state that the admin port reads for each request. */

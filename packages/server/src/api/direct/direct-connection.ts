@@ -27,20 +27,20 @@ import {
   CHARGES,
   type ChargedSocket,
   type ConnectionCharges,
-} from '../../coordination/client-limits/connection-charges.js';
+} from '../../coordination/client-limits/connection-usage.js';
 import type { AccessControl } from '../../security/auth/access-control.js';
 import { NEEDS } from '../../security/auth/required-rights.js';
 import type { Permit } from '../../security/auth/permit.js';
 import { toConnectError } from '../rpc/connect-error.js';
-import { STREAM_BYTES } from '../rpc/call-charges.js';
+import { STREAM_BYTES } from '../rpc/call-memory-accounting.js';
 import type { PartialRequest, PartialRequests } from '../rpc/partial-requests.js';
-import { UNGRANTED_BYTES_MAX, tooLarge } from '../rpc/request-limits.js';
-import { refusalOf, type CallAnswer, type RpcCalls } from '../rpc/rpc-calls.js';
+import { UNGRANTED_BYTES_MAX, tooLarge } from '../rpc/request-decoding-limits.js';
+import { refusalOf, type CallAnswer, type RpcCalls } from '../rpc/rpc-call-dispatch.js';
 import { frameOf } from '../grpc/grpc-body.js';
 import type { ResolvedPortLimits } from '../../options/port-limits.js';
-import { ControlWindow, ResetBucket } from '../port/flood-limits.js';
-import { rejected, type Failure } from '../../base/errors/failure.js';
-import { DRAINING, refusalIn, UNIMPLEMENTED } from './call-refusal.js';
+import { ControlWindow, ResetBucket } from '../port/http2-flood-limits.js';
+import { rejected, type Failure } from '../../base/errors/request-failure.js';
+import { DRAINING, refusalIn, UNIMPLEMENTED } from './call-errors.js';
 import { onClientDisconnect } from './client-disconnect.js';
 import { BUFFERED_BYTES_MAX, HIGH_WATER_BYTES, DirectStream, type StreamCarrier } from './direct-stream.js';
 import { UnaryCall, type RunningCall } from './unary-call.js';

@@ -1,12 +1,12 @@
 import type { Socket } from 'node:net';
 import { CALL_GREETING, encodeCallEnd, encodeGoing } from '@zkl/wire';
 import { toConnectError } from '../rpc/connect-error.js';
-import { refusalOf } from '../rpc/rpc-calls.js';
-import type { Rejection } from '../port/http-rejection.js';
-import { UPLOAD_PING_MS } from '../port/upload-pings.js';
+import { refusalOf } from '../rpc/rpc-call-dispatch.js';
+import type { Rejection } from '../port/encode-connection-rejection.js';
+import { UPLOAD_PING_MS } from '../port/pings-during-upload.js';
 import type { ResolvedPortLimits } from '../../options/port-limits.js';
-import { rejected } from '../../base/errors/failure.js';
-import { refusalIn } from './call-refusal.js';
+import { rejected } from '../../base/errors/request-failure.js';
+import { refusalIn } from './call-errors.js';
 import { DirectConnection, type DirectOptions } from './direct-connection.js';
 
 /**

@@ -1,6 +1,6 @@
 import type { ConnectError } from '@connectrpc/connect';
 import type { EncodedBatch } from '../../coordination/watch/shared-events.js';
-import { batchFrameHead } from '../rpc/event-frames.js';
+import { batchFrameHead } from '../rpc/watch-event-frames.js';
 import type { RpcStream, RpcStreamEvents } from '../rpc/rpc-stream.js';
 
 /** Unsent bytes in the socket at which the connection's streams stop being writable. */

@@ -1,11 +1,11 @@
 import type { ServerHttp2Stream } from 'node:http2';
 import { Code, ConnectError } from '@connectrpc/connect';
 import { ByteWriter } from '@zkl/wire';
-import { uploadsOf } from '../port/upload-pings.js';
+import { uploadsOf } from '../port/pings-during-upload.js';
 import { toConnectError } from '../rpc/connect-error.js';
-import { tooLarge } from '../rpc/request-limits.js';
+import { tooLarge } from '../rpc/request-decoding-limits.js';
 import type { PartialRequests } from '../rpc/partial-requests.js';
-import { rejected } from '../../base/errors/failure.js';
+import { rejected } from '../../base/errors/request-failure.js';
 
 /** A gRPC message's prefix: 1 byte of flags, and its length as a big-endian uint32. */
 export const PREFIX_BYTES = 5;

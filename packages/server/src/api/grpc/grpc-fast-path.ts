@@ -5,21 +5,21 @@ import { Code, ConnectError, type HandlerContext, type ServiceImpl } from '@conn
 import { parseTimeout } from '@connectrpc/connect/protocol-grpc';
 import type { AccessControl } from '../../security/auth/access-control.js';
 import type { Permit } from '../../security/auth/permit.js';
-import { chargeCall, STREAM_BYTES } from '../rpc/call-charges.js';
+import { chargeCall, STREAM_BYTES } from '../rpc/call-memory-accounting.js';
 import { toConnectError } from '../rpc/connect-error.js';
 import type { PartialRequests } from '../rpc/partial-requests.js';
-import type { UngrantedCalls } from '../rpc/ungranted-calls.js';
-import type { ConnectionCharges } from '../../coordination/client-limits/connection-charges.js';
-import { rejected, type Failure } from '../../base/errors/failure.js';
+import type { UngrantedCalls } from '../rpc/unauthorized-call-limit.js';
+import type { ConnectionCharges } from '../../coordination/client-limits/connection-usage.js';
+import { rejected, type Failure } from '../../base/errors/request-failure.js';
 import type { Logger } from '../../base/logging/logger.js';
 import { frameOf, readMessage } from './grpc-body.js';
-import { decodeRequest, requestBytesMax, UNGRANTED_BYTES_MAX } from '../rpc/request-limits.js';
-import { RpcCall } from '../rpc/rpc-call.js';
-import { refusalOf, type CallAnswer, type RpcCalls } from '../rpc/rpc-calls.js';
+import { decodeRequest, requestBytesMax, UNGRANTED_BYTES_MAX } from '../rpc/request-decoding-limits.js';
+import { RpcCall } from '../rpc/call-context-values.js';
+import { refusalOf, type CallAnswer, type RpcCalls } from '../rpc/rpc-call-dispatch.js';
 import type { OpenStream, RpcStream } from '../rpc/rpc-stream.js';
 import { reportRefusal, type WrapHandler } from '../rpc/wrapped-router.js';
 import { GrpcStream } from './grpc-stream.js';
-import { LARGE_REPLY_BYTES, ReplyWindow } from './reply-window.js';
+import { LARGE_REPLY_BYTES, ReplyWindow } from './large-reply-backpressure.js';
 import { trailersOf } from './trailers.js';
 
 /** Options of `GrpcFastPath`. */

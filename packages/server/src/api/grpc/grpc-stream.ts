@@ -1,14 +1,14 @@
 import type { OutgoingHttpHeaders, ServerHttp2Stream } from 'node:http2';
 import { Code, ConnectError } from '@connectrpc/connect';
 import { FrameCutter } from '@zkl/wire';
-import { uploadsOf } from '../port/upload-pings.js';
+import { uploadsOf } from '../port/pings-during-upload.js';
 import { toConnectError } from '../rpc/connect-error.js';
 import type { PartialRequest, PartialRequests } from '../rpc/partial-requests.js';
-import { rejected } from '../../base/errors/failure.js';
-import type { ConnectionCharges } from '../../coordination/client-limits/connection-charges.js';
-import { tooLarge } from '../rpc/request-limits.js';
+import { rejected } from '../../base/errors/request-failure.js';
+import type { ConnectionCharges } from '../../coordination/client-limits/connection-usage.js';
+import { tooLarge } from '../rpc/request-decoding-limits.js';
 import type { EncodedBatch } from '../../coordination/watch/shared-events.js';
-import { batchFrameHead } from '../rpc/event-frames.js';
+import { batchFrameHead } from '../rpc/watch-event-frames.js';
 import type { RpcStream, RpcStreamEvents } from '../rpc/rpc-stream.js';
 import { trailersOf } from './trailers.js';
 

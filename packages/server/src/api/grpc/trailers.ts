@@ -2,7 +2,7 @@ import type { OutgoingHttpHeaders } from 'node:http2';
 import { Code, ConnectError } from '@connectrpc/connect';
 import { setTrailerStatus } from '@connectrpc/connect/protocol-grpc';
 import { ErrorDetailSchema } from '@zkl/protocol';
-import { addGrpcDetail } from '../rpc/framework-errors.js';
+import { addGrpcDetail } from '../rpc/add-error-details.js';
 
 /** Builds the gRPC trailers that carry a call's final status: OK if `error` is undefined. */
 export function trailersOf(error?: ConnectError): OutgoingHttpHeaders {

@@ -2,7 +2,7 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { DeliveryQueue, type DeliveryLimits } from '../../coordination/watch/delivery-queue.js';
 import type { EventRun } from '../../coordination/watch/shared-events.js';
 import type { Watcher } from '../../coordination/watch/watcher.js';
-import { batchFrame } from '../rpc/event-frames.js';
+import { batchFrame } from '../rpc/watch-event-frames.js';
 import type { RpcStream } from '../rpc/rpc-stream.js';
 import { WatchCallOutput } from './watch-call-output.js';
 

@@ -5,7 +5,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { DeliveryQueue, type DeliveryLimits } from '../../coordination/watch/delivery-queue.js';
 import { TestCoordination } from '../../testing/test-coordination.js';
 import { TestTree, turns } from '../../testing/test-tree.js';
-import { SHARED_BYTES_MIN } from '../rpc/event-frames.js';
+import { SHARED_BYTES_MIN } from '../rpc/watch-event-frames.js';
 import type { RpcStream, RpcStreamEvents } from '../rpc/rpc-stream.js';
 import { WatchCallOutput } from './watch-call-output.js';
 import { serveWatch } from './watch-rpc.js';

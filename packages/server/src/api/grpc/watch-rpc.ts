@@ -1,14 +1,14 @@
 import { create, toBinary } from '@bufbuild/protobuf';
 import { WatchRequestSchema, WatchResponseSchema, type WatchRequest } from '@zkl/protocol';
 import type { Permit } from '../../security/auth/permit.js';
-import { rejected } from '../../base/errors/failure.js';
+import { rejected } from '../../base/errors/request-failure.js';
 import type { UnaryRequests } from '../services/unary-requests.js';
 import { watchStartOf } from '../services/watch-request.js';
 import { openWatch } from '../../coordination/watch/open-watch.js';
 import type { SessionStreamDependencies } from '../../coordination/stream/stream-dependencies.js';
 import type { Watcher } from '../../coordination/watch/watcher.js';
 import { frameOf } from './grpc-body.js';
-import { decodeRequest } from '../rpc/request-limits.js';
+import { decodeRequest } from '../rpc/request-decoding-limits.js';
 import type { RpcStream } from '../rpc/rpc-stream.js';
 import { WatchCallOutput } from './watch-call-output.js';
 

@@ -3,7 +3,7 @@ import { Code, ConnectError } from '@connectrpc/connect';
 import { compressedFlag, createAsyncIterable, type UniversalServerRequest } from '@connectrpc/connect/protocol';
 import { ByteWriter, FrameCutter } from '@zkl/wire';
 import { frameOf } from '../grpc/grpc-body.js';
-import { checkBinary, checkJson, tooLarge } from '../rpc/request-limits.js';
+import { checkBinary, checkJson, tooLarge } from '../rpc/request-decoding-limits.js';
 import { COMPRESSIONS, type Decompressor } from './decompress.js';
 
 /** What the messages of one request are checked against. */
@@ -18,8 +18,8 @@ export interface BodyRules {
 
 /**
  * Replaces the body of a request by one that yields only authorized, decompressed messages within
- * the limits of `request-limits.ts`. Connect has no hook between reading a message and decoding it,
- * but reports an error of the body in the client's protocol.
+ * the limits of `request-decoding-limits.ts`. Connect has no hook between reading a message and
+ * decoding it, but reports an error of the body in the client's protocol.
  */
 export function checkBody(request: UniversalServerRequest, rules: BodyRules): void {
   const { header, signal } = request;

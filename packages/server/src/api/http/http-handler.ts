@@ -2,14 +2,14 @@ import { Code } from '@connectrpc/connect';
 import type { AccessControl } from '../../security/auth/access-control.js';
 import { authorizationOf } from '../../security/auth/bearer-tokens.js';
 import type { Permit } from '../../security/auth/permit.js';
-import type { Failure } from '../../base/errors/failure.js';
-import { BrowserGuard, type BrowserGuardOptions } from './browser-guard.js';
+import type { Failure } from '../../base/errors/request-failure.js';
+import { BrowserGuard, type BrowserGuardOptions } from './cors-and-host-guard.js';
 import { isConsolePath, type ServeConsole } from './console-route.js';
 import type { HttpRequest, HttpResponse } from './http-types.js';
 import { discardRest, endWithAnswer } from './request-body.js';
 import { targetOf } from './request-target.js';
 import { createRpcHandler, type RpcHandlerOptions } from './rpc-handler.js';
-import type { UngrantedCalls } from '../rpc/ungranted-calls.js';
+import type { UngrantedCalls } from '../rpc/unauthorized-call-limit.js';
 
 /** A plain HTTP endpoint on the client port, such as `/metrics`. */
 export interface HttpRoute {

@@ -1,8 +1,8 @@
 import { constants, type Http2Session, type ServerHttp2Session, type ServerHttp2Stream } from 'node:http2';
-import { ControlFrames, ResetBucket } from './flood-limits.js';
-import { UnreadChunks } from './unread-chunks.js';
-import { UPLOAD_PING_MS, UploadPings } from './upload-pings.js';
-import { CHARGES, type ChargedSocket } from '../../coordination/client-limits/connection-charges.js';
+import { ControlFrames, ResetBucket } from './http2-flood-limits.js';
+import { UnreadChunks } from './http2-unread-chunk-limit.js';
+import { UPLOAD_PING_MS, UploadPings } from './pings-during-upload.js';
+import { CHARGES, type ChargedSocket } from '../../coordination/client-limits/connection-usage.js';
 import type { ResolvedPortLimits } from '../../options/port-limits.js';
 
 /** Sizes of the HTTP/2 frames that acknowledge a PING and a SETTINGS frame. */

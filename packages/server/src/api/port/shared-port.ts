@@ -16,16 +16,16 @@ import { DescriptorReserve } from './descriptor-reserve.js';
 import { Http2Guard } from './http2-guard.js';
 import { createHttp1, createHttp2 } from './http-servers.js';
 import { oneAtATime } from './pipelining.js';
-import { inHttp1, NO_TLS, PEER_TLS_NEEDED, TLS_NEEDED, type Rejection } from './http-rejection.js';
+import { inHttp1, NO_TLS, PEER_TLS_NEEDED, TLS_NEEDED, type Rejection } from './encode-connection-rejection.js';
 import { silentLogger } from '../../base/logging/logger.js';
-import { CHARGES, type ChargedSocket } from '../../coordination/client-limits/connection-charges.js';
-import { Owners } from '../../coordination/client-limits/owners.js';
+import { CHARGES, type ChargedSocket } from '../../coordination/client-limits/connection-usage.js';
+import { Owners } from '../../coordination/client-limits/per-owner-accounting.js';
 import { portErrorOf } from '../../base/errors/port-error.js';
 import { PORT_LIMITS, resolvePortLimits, type PortLimits, type ResolvedPortLimits } from '../../options/port-limits.js';
 import { sniffProtocol } from './protocol-sniffer.js';
-import { protocolTable, type Protocol, type ProtocolHandler } from './protocols.js';
-import { TlsMemory } from './tls-memory.js';
-import { sliceSocket, sliceStream } from './tls-slices.js';
+import { protocolTable, type Protocol, type ProtocolHandler } from './protocol-handler-table.js';
+import { TlsMemory } from './tls-memory-limit.js';
+import { sliceSocket, sliceStream } from './tls-write-slicing.js';
 
 /** Why the port closed a connection without serving it. */
 export type ConnectionRefusal =
@@ -121,9 +121,10 @@ export interface SharedPort {
  * address to configure per server.
  *
  * The port reads the first bytes of each connection and looks them up in the table in
- * `protocols.ts`: HTTP/1.1, HTTP/2 with prior knowledge, the direct, peer and ZooKeeper protocols,
- * or TLS around any of these. It applies the connection limits and the TLS requirements, and hands
- * the socket to that protocol's handler. Connections of an unknown protocol are closed.
+ * `protocol-handler-table.ts`: HTTP/1.1, HTTP/2 with prior knowledge, the direct, peer and
+ * ZooKeeper protocols, or TLS around any of these. It applies the connection limits and the TLS
+ * requirements, and hands the socket to that protocol's handler. Connections of an unknown protocol
+ * are closed.
  *
  * Rejects with a `PortError`, or with an `OptionRangeError` if a limit is out of range.
  */

@@ -3,7 +3,7 @@ import { Code, ConnectError } from '@connectrpc/connect';
 import { ErrorDetailSchema, Outcome, type ErrorDetail } from '@zkl/protocol';
 import { ERROR_CODES, type ErrorCode } from '@zkl/state-machine';
 import { SHORT_PATH_BYTES_MAX } from '@zkl/wire';
-import { shownPath, type Failure } from '../../base/errors/failure.js';
+import { shownPath, type Failure } from '../../base/errors/request-failure.js';
 import { zxidToBigint } from '../../base/zxid-codec.js';
 
 /**

@@ -1,8 +1,8 @@
 import type { DescMethod } from '@bufbuild/protobuf';
 import type { ConnectRouter } from '@connectrpc/connect';
 import { toConnectError } from './connect-error.js';
-import { rejected } from '../../base/errors/failure.js';
-import { permitOf } from './rpc-call.js';
+import { rejected } from '../../base/errors/request-failure.js';
+import { permitOf } from './call-context-values.js';
 import { wrapped, type Handler } from './wrapped-router.js';
 
 /**

@@ -1,6 +1,6 @@
 import type { DescMethod } from '@bufbuild/protobuf';
 import type { ConnectError, ConnectRouter, HandlerContext } from '@connectrpc/connect';
-import type { RpcCall } from './rpc-call.js';
+import type { RpcCall } from './call-context-values.js';
 
 /** The implementation of one RPC method. */
 export type Handler = (request: unknown, context: HandlerContext) => unknown;

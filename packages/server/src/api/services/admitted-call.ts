@@ -1,6 +1,6 @@
 import { compareZxid, type Zxid } from '@zkl/consensus';
-import type { Failure } from '../../base/errors/failure.js';
-import type { Client } from '../../coordination/client-limits/owners.js';
+import type { Failure } from '../../base/errors/request-failure.js';
+import type { Client } from '../../coordination/client-limits/per-owner-accounting.js';
 import type { Admission } from '../../coordination/request/admission.js';
 import type { GiveUp } from '../../coordination/request/deadline.js';
 

@@ -6,8 +6,8 @@ import type { Permit } from '../../security/auth/permit.js';
 import type { PolicyStatus } from '../../security/auth/policy-status.js';
 import { CLUSTER_RIGHT_NAMES } from '../../security/auth/rights.js';
 import { toConnectError } from '../rpc/connect-error.js';
-import { rejected } from '../../base/errors/failure.js';
-import { permitOf, RpcCall } from '../rpc/rpc-call.js';
+import { rejected } from '../../base/errors/request-failure.js';
+import { permitOf, RpcCall } from '../rpc/call-context-values.js';
 
 const DIRECT_ONLY =
   'Authenticate is only for direct connections. Over HTTP, send the token with each request in the header "authorization: Bearer <token>".';

@@ -15,8 +15,8 @@ import type { BackupSender } from '../../backup/backup-sender.js';
 import { joinRecords } from '../../backup/records.js';
 import type { Coordination } from '../../coordination/coordination.js';
 import { toConnectError } from '../rpc/connect-error.js';
-import { rejected, type Failure } from '../../base/errors/failure.js';
-import { permitOf } from '../rpc/rpc-call.js';
+import { rejected, type Failure } from '../../base/errors/request-failure.js';
+import { permitOf } from '../rpc/call-context-values.js';
 import type { UnaryRequests } from './unary-requests.js';
 import { zxidFromBigint, zxidToBigint } from '../../base/zxid-codec.js';
 

@@ -7,7 +7,7 @@ import { DeliveryQueue } from '../../coordination/watch/delivery-queue.js';
 import type { EventRun } from '../../coordination/watch/shared-events.js';
 import type { Watcher } from '../../coordination/watch/watcher.js';
 import { WatchCallOutput } from '../grpc/watch-call-output.js';
-import { ENCODED_RESPONSES, EncodedResponses } from '../rpc/encoded-responses.js';
+import { ENCODED_RESPONSES, EncodedResponses } from '../rpc/pre-encoded-responses.js';
 import type { RpcStream } from '../rpc/rpc-stream.js';
 import { throughConnect } from './connect-stream.js';
 

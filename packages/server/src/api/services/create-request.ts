@@ -1,6 +1,6 @@
 import { CreateMode as ProtoCreateMode, type CreateOperation } from '@zkl/protocol';
 import { isSequential, TTL_MS_MAX, type CreateCommand, type CreateMode } from '@zkl/wire';
-import { badArguments, rejected, type Failure } from '../../base/errors/failure.js';
+import { badArguments, rejected, type Failure } from '../../base/errors/request-failure.js';
 import { pathFailure, valueFailure } from './request-checks.js';
 
 const MODES: Readonly<Record<ProtoCreateMode, CreateMode>> = {

@@ -23,7 +23,7 @@ import {
 import { describe, expect, it } from 'vitest';
 import { answerOne } from '../../coordination/request/answer-query.js';
 import { TestTree } from '../../testing/test-tree.js';
-import { JSON_RESPONSE } from '../rpc/rpc-call.js';
+import { JSON_RESPONSE } from '../rpc/call-context-values.js';
 import { encodeMultiRead, encodePage } from './encode-in-steps.js';
 import { childrenMessage, resultMessage } from './read-responses.js';
 

@@ -8,7 +8,7 @@ import type { HandlerContext } from '@connectrpc/connect';
 import * as p from '@zkl/protocol';
 import type { ReadSteps } from '@zkl/state-machine';
 import type { ChildrenReply, SingleReply } from '@zkl/wire';
-import { headerOf, JSON_RESPONSE, RpcCall } from '../rpc/rpc-call.js';
+import { headerOf, JSON_RESPONSE, RpcCall } from '../rpc/call-context-values.js';
 import { childMessage, childrenMessage, resultMessage } from './read-responses.js';
 
 export const STEP_CHILDREN = 128;

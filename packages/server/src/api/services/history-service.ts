@@ -10,7 +10,7 @@ import {
 } from '@zkl/state-machine';
 import { NEEDS } from '../../security/auth/required-rights.js';
 import type { Permit } from '../../security/auth/permit.js';
-import { rejected } from '../../base/errors/failure.js';
+import { rejected } from '../../base/errors/request-failure.js';
 import { pathFailure } from './request-checks.js';
 import { statToProto } from '../../coordination/watch/stat-codec.js';
 import type { UnaryRequests } from './unary-requests.js';

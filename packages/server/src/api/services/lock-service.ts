@@ -9,7 +9,7 @@ import {
   type ResponseHeader,
 } from '@zkl/protocol';
 import { ERROR_CODES, isValidPath } from '@zkl/wire';
-import { badArguments, type Failure } from '../../base/errors/failure.js';
+import { badArguments, type Failure } from '../../base/errors/request-failure.js';
 import { zxidToBigint } from '../../base/zxid-codec.js';
 import { Acquisition } from '../../coordination/lock-service/acquisition.js';
 import { formatLease, parseLease, type Lease } from '../../coordination/lock-service/lease.js';

@@ -8,13 +8,13 @@ import {
   type ListMembersResponse,
   type MemberSchema,
 } from '@zkl/protocol';
-import { badArguments, rejected } from '../../base/errors/failure.js';
+import { badArguments, rejected } from '../../base/errors/request-failure.js';
 import { deadlineOf } from '../../coordination/request/deadline.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 import type { MemberRequest } from '../../peer/messages/member-request.js';
 import type { Replica } from '../../replica/replica.js';
 import { toConnectError } from '../rpc/connect-error.js';
-import { permitOf } from '../rpc/rpc-call.js';
+import { permitOf } from '../rpc/call-context-values.js';
 import { historyToProto } from './cluster-service.js';
 import type { UnaryRequests } from './unary-requests.js';
 

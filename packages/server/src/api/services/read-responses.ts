@@ -17,7 +17,7 @@ import {
   type ResponseHeader,
 } from '@zkl/protocol';
 import type { ChildAnswer, SingleReply } from '@zkl/wire';
-import { rejected, type Failure } from '../../base/errors/failure.js';
+import { rejected, type Failure } from '../../base/errors/request-failure.js';
 import { failureDetail } from '../../coordination/watch/failure-detail.js';
 import { statToProto } from '../../coordination/watch/stat-codec.js';
 

@@ -18,7 +18,7 @@ import type { ServerOptions } from '../../options/resolve-options.js';
 import type { ClusterView } from '../../replica/cluster-view.js';
 import { valueBytesPossible } from '../../options/message-sizes.js';
 import type { OpenStream } from '../rpc/rpc-stream.js';
-import { isDiscardedRead, LOADING } from '../../base/errors/snapshot-load-failure.js';
+import { isDiscardedRead, LOADING } from '../../base/errors/snapshot-still-loading.js';
 import { toConnectError } from '../rpc/connect-error.js';
 import { wrapped, type WrapHandler } from '../rpc/wrapped-router.js';
 import { authService } from './auth-service.js';
@@ -27,7 +27,7 @@ import { clusterService, type ClusterServiceDependencies } from './cluster-servi
 import { healthService } from './health-service.js';
 import { addReflection } from './reflection/reflection-service.js';
 import { inspectService, type InspectDependencies } from './inspect-service.js';
-import { levelService, levelToProto, type LevelServiceDependencies } from './level-service.js';
+import { levelService, levelToProto, type LevelServiceDependencies } from './feature-level-service.js';
 import { lockService } from './lock-service.js';
 import { membersService, type MembersServiceDependencies } from './members-service.js';
 import { registerService } from './register-service.js';

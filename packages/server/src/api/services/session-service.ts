@@ -8,8 +8,8 @@ import {
   type SessionService,
 } from '@zkl/protocol';
 import { SECRET_HASH_BYTES, type Command } from '@zkl/wire';
-import { badArguments, rejected, type Failure } from '../../base/errors/failure.js';
-import type { SessionToucher } from '../../coordination/session/session-toucher.js';
+import { badArguments, rejected, type Failure } from '../../base/errors/request-failure.js';
+import type { SessionToucher } from '../../coordination/session/heartbeat-forwarder.js';
 import type { UnaryRequests } from './unary-requests.js';
 import { zxidToBigint } from '../../base/zxid-codec.js';
 

@@ -25,7 +25,7 @@ import {
   type TransactionOperation,
   type TransactionResult,
 } from '@zkl/wire';
-import { badArguments, type Failure } from '../../base/errors/failure.js';
+import { badArguments, type Failure } from '../../base/errors/request-failure.js';
 import { readCreate } from './create-request.js';
 import { failureDetail } from '../../coordination/watch/failure-detail.js';
 import { pathFailure, valueFailure } from './request-checks.js';

@@ -20,12 +20,12 @@ import {
 import { NEEDS } from '../../security/auth/required-rights.js';
 import type { Permit } from '../../security/auth/permit.js';
 import { toConnectError } from '../rpc/connect-error.js';
-import type { Client, Owners } from '../../coordination/client-limits/owners.js';
-import type { ReplicatedLimits } from '../../coordination/client-limits/replicated-limits.js';
+import type { Client, Owners } from '../../coordination/client-limits/per-owner-accounting.js';
+import type { ReplicatedLimits } from '../../coordination/client-limits/session-client-id-limits.js';
 import type { Admission } from '../../coordination/request/admission.js';
 import { admitWrite, type WriteRules } from '../../coordination/request/admit-write.js';
 import { deadlineOf, type GiveUp } from '../../coordination/request/deadline.js';
-import { rejected, type Failure } from '../../base/errors/failure.js';
+import { rejected, type Failure } from '../../base/errors/request-failure.js';
 import { noLeader } from '../../coordination/request/leader-wait.js';
 import { awaitRead, type ReadPathDependencies } from '../../coordination/request/read-path.js';
 import { WriteCompletion } from '../../coordination/request/write-completion.js';
@@ -36,7 +36,7 @@ import {
   type WriteRequest,
 } from '../../coordination/request/write-path.js';
 import type { LevelGate } from '../../replica/feature-levels/level-gate.js';
-import { addressOf, permitOf } from '../rpc/rpc-call.js';
+import { addressOf, permitOf } from '../rpc/call-context-values.js';
 import {
   awaitedBy,
   type SessionAccess,
@@ -44,7 +44,7 @@ import {
   type SessionCredentials,
 } from '../../coordination/session/session-access.js';
 import { admitted, type End } from './admitted-call.js';
-import { credentialsOf, isSession, NO_SESSION } from './session-ref.js';
+import { credentialsOf, isSession, NO_SESSION } from './parse-session-credentials.js';
 import { readWriteId, reusedWriteId } from './write-id.js';
 import { zxidFromBigint, zxidToBigint } from '../../base/zxid-codec.js';
 

@@ -1,5 +1,5 @@
 import { ChangeType as ProtoChangeType, WatchScope as ProtoWatchScope, type WatchRequest } from '@zkl/protocol';
-import { badArguments, type Failure } from '../../base/errors/failure.js';
+import { badArguments, type Failure } from '../../base/errors/request-failure.js';
 import { PROGRESS_INTERVAL_MS } from '../../coordination/watch/progress-interval.js';
 import { ALL_TYPES, TYPE_BITS, type ChangeType, type WatchScope } from '../../coordination/watch/watch-spec.js';
 import type { WatchStart } from '../../coordination/watch/watch-hub.js';

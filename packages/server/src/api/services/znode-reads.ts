@@ -19,7 +19,7 @@ import {
   weigh,
   type SingleQuery,
 } from '../../coordination/request/answer-query.js';
-import { badArguments, rejected, type Failure } from '../../base/errors/failure.js';
+import { badArguments, rejected, type Failure } from '../../base/errors/request-failure.js';
 import type { UnaryRequests } from './unary-requests.js';
 import { childrenMessage, countMessage, existsMessage, getMessage, quotaMessage } from './read-responses.js';
 import { encodeMultiRead, encodePage, STEP_CHILDREN } from './encode-in-steps.js';

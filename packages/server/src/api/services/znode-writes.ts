@@ -13,7 +13,7 @@ import {
   type ZnodeService,
 } from '@zkl/protocol';
 import type { Command, Quota } from '@zkl/wire';
-import { badArguments, rejected, type Failure } from '../../base/errors/failure.js';
+import { badArguments, rejected, type Failure } from '../../base/errors/request-failure.js';
 import { readCreate } from './create-request.js';
 import type { UnaryRequests } from './unary-requests.js';
 import { checked, pathFailure, valueFailure } from './request-checks.js';

@@ -4,7 +4,7 @@ import { backupsIn } from '../backup-file.js';
 import { BackupError, loadBackup, readBackupHead, type BackupHead, type Until } from '../index.js';
 import { ServerError } from '../../base/errors/server-error.js';
 import { hexOf } from '../../replica/generate-ids.js';
-import { oldMembersOf, type Source } from './source.js';
+import { oldMembersOf, type Source } from './source-state.js';
 
 /** What follows the cluster id and UUID in a name that `zkl backup save` has chosen. */
 const TIME_AND_ZXID = /\d{8}T\d{6}Z-[0-9a-f]{16}\.zklb$/;

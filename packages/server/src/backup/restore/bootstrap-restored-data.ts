@@ -5,7 +5,7 @@ import { encodeCommand, LEVEL_OF_MEMBERS, LEVEL_OF_RULES } from '@zkl/wire';
 import { ServerError } from '../../base/errors/server-error.js';
 import { initialListOf } from '../../replica/membership.js';
 import { newDataIncarnation } from '../../replica/generate-ids.js';
-import { idsOf } from '../../options/members.js';
+import { idsOf } from '../../options/parse-member-addresses.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 
 /** Number of sessions that one write expires. */

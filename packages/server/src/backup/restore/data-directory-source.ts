@@ -7,9 +7,9 @@ import { TimeSearch } from '../time-search.js';
 import { isEpochStart, momentOf, writesWanted, type Until } from '../restore-point.js';
 import { ServerError } from '../../base/errors/server-error.js';
 import { hexOf } from '../../replica/generate-ids.js';
-import { isUnfinishedOldRestore } from '../../replica/identity/recovered-log.js';
+import { isUnfinishedOldRestore } from '../../replica/identity/recovered-log-checks.js';
 import { limitsOf } from '../../replica/feature-levels/feature-levels.js';
-import { oldMembersOf, type Source } from './source.js';
+import { oldMembersOf, type Source } from './source-state.js';
 
 /**
  * Replays the data directory of a stopped server. The tail of its log is kept even if it is not

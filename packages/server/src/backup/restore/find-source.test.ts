@@ -17,7 +17,7 @@ import {
 import { memberListOf } from '../../testing/test-member-lists.js';
 import type { BackupHead, Until } from '../index.js';
 import { findSource } from './find-source.js';
-import type { Source } from './source.js';
+import type { Source } from './source-state.js';
 
 const LOG = new TestLog(6);
 const DEFAULTS = resolveOptions({});

@@ -15,7 +15,7 @@ import { ServerError } from '../../base/errors/server-error.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 import { newestBackupIn, readBackupSource } from './backup-source.js';
 import { readDataDirectorySource } from './data-directory-source.js';
-import type { Source } from './source.js';
+import type { Source } from './source-state.js';
 
 /** A restore source that has been located but not read yet. */
 export interface FoundSource {

@@ -7,7 +7,7 @@ import { resolveOptions } from '../../options/resolve-options.js';
 import { creation, directoryOfTest, TestLog } from '../../testing/test-backups.js';
 import { BackupError } from '../index.js';
 import { ownerWarnings, restoreError, warningsOf } from './restore-checks.js';
-import { oldMembersOf, type Source } from './source.js';
+import { oldMembersOf, type Source } from './source-state.js';
 
 type Findings = Parameters<typeof warningsOf>[2];
 

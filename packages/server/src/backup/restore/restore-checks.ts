@@ -8,11 +8,11 @@ import { BackupError } from '../index.js';
 import { ServerError } from '../../base/errors/server-error.js';
 import { toServerError } from '../../base/errors/to-server-error.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
-import { formatAddress, idsOf } from '../../options/members.js';
+import { formatAddress, idsOf } from '../../options/parse-member-addresses.js';
 import { limitsToRaise } from '../../options/message-sizes.js';
-import { knownEpochOf } from './known-epoch.js';
+import { knownEpochOf } from './parse-known-epoch.js';
 import type { RestoreRequest } from './restore-types.js';
-import type { Source } from './source.js';
+import type { Source } from './source-state.js';
 
 /** From this epoch on, a zxid has more than 53 bits and does not fit a double exactly. */
 const EPOCH_BEYOND_DOUBLES = 2 ** 21;

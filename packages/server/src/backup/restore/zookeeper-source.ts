@@ -5,7 +5,7 @@ import { dataBytesByMemory } from '../../options/memory-warnings.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 import { parsePolicy } from '../../security/auth/parse-policy.js';
 import { aclBypass } from '../../security/auth/policy-status.js';
-import { oldMembersOf, type Source } from './source.js';
+import { oldMembersOf, type Source } from './source-state.js';
 
 /** What `zkl-server import` reads: ZooKeeper's `dataDir`, and its `dataLogDir` if it has one. */
 export interface ImportRequest {

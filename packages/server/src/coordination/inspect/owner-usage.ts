@@ -1,5 +1,5 @@
 import type { ClientUsage } from '@zkl/protocol';
-import type { Owner } from '../client-limits/owners.js';
+import type { Owner } from '../client-limits/per-owner-accounting.js';
 import type { SessionStreamDependencies } from '../stream/stream-dependencies.js';
 
 export type OwnerUsage = Omit<ClientUsage, '$typeName' | '$unknown'>;

@@ -2,7 +2,7 @@ import type { ServerId } from '@zkl/consensus';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
 import { decodeCommand, KIND_MASK, KIND_SET, reserveOf, tagOf } from '@zkl/wire';
 import type { Logger } from '../../base/logging/logger.js';
-import type { Propose } from '../session/session-endings.js';
+import type { Propose } from '../session/stepwise-session-close.js';
 import { ReserveShares } from './data-reserve-shares.js';
 import {
   changesNothing,
@@ -12,7 +12,7 @@ import {
   overheadOf,
   type Growth,
   type GrowthState,
-} from './write-growth.js';
+} from './estimate-data-growth.js';
 
 /** The server state that `DataLimit` reads to decide whether a write fits in memory. */
 export interface DataLimitDependencies {

@@ -2,8 +2,8 @@ import { CommandReader, encodeCommand, HAS_SESSION, KIND_MASK, KIND_SESSION_CLOS
 import { hasImplicitMarker } from '@zkl/wire/internal';
 import type { LevelGate } from '../../replica/feature-levels/level-gate.js';
 import type { DataLimit } from './data-limit.js';
-import type { Propose, SessionEndings } from '../session/session-endings.js';
-import { WaitingWrites, type Offer } from './waiting-writes.js';
+import type { Propose, SessionEndings } from '../session/stepwise-session-close.js';
+import { WaitingWrites, type Offer } from './writes-awaiting-space.js';
 
 /** The components that `ProposalGate` consults before it proposes a write. */
 export interface ProposalGateDependencies {

@@ -1,7 +1,7 @@
 import { compareZxid, type Zxid } from '@zkl/consensus';
 import { LOCK_ENTRY_PREFIX, type Compare, type TransactionOperation } from '@zkl/wire';
 import { formatEntryName, IMPLICIT_MARKER } from '@zkl/wire/internal';
-import { badArguments, rejected } from '../../base/errors/failure.js';
+import { badArguments, rejected } from '../../base/errors/request-failure.js';
 import type { QueuedEntry } from '../lock-queue/entry-queue.js';
 import { isQueued, type Entry, type QueueView } from '../lock-queue/lock-queues.js';
 import { secretHashOf } from '../session/session-access.js';

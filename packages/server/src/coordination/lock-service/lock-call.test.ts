@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { rejected } from '../../base/errors/failure.js';
+import { rejected } from '../../base/errors/request-failure.js';
 import type { Permit } from '../../security/auth/permit.js';
 import { TestCoordination } from '../../testing/test-coordination.js';
 import { permitFor } from '../../testing/test-permit.js';

@@ -1,8 +1,8 @@
 import type { Zxid } from '@zkl/consensus';
 import { encodeCommand, type Command, type ReadSteps, type Result, type ZnodeStateMachine } from '@zkl/state-machine';
-import { rejected, type Failure } from '../../base/errors/failure.js';
+import { rejected, type Failure } from '../../base/errors/request-failure.js';
 import { NEEDS } from '../../security/auth/required-rights.js';
-import type { Client } from '../client-limits/owners.js';
+import type { Client } from '../client-limits/per-owner-accounting.js';
 import type { Entry, LockQueues } from '../lock-queue/lock-queues.js';
 import { admitWrite } from '../request/admit-write.js';
 import { deadlineOf } from '../request/deadline.js';

@@ -1,5 +1,5 @@
 import { compareZxid, formatZxid, type Zxid } from '@zkl/consensus';
-import { rejected } from '../../base/errors/failure.js';
+import { rejected } from '../../base/errors/request-failure.js';
 import { isQueued } from '../lock-queue/lock-queues.js';
 import { isSecretOf, secretHashOf } from '../session/session-access.js';
 import { parentOf } from '../watch/watch-spec.js';

@@ -1,9 +1,9 @@
 import { runInNewContext } from 'node:vm';
 import { encodeCommand, KIND_AS, KIND_SET_LIMITS, LEVEL_OF_CALLERS, MAY_USE_RESERVE } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
-import { rejected } from '../../base/errors/failure.js';
+import { rejected } from '../../base/errors/request-failure.js';
 import { admitWrite } from './admit-write.js';
-import { CLIENT, rulesOf } from '../../testing/test-admit.js';
+import { CLIENT, rulesOf } from '../../testing/test-write-rules.js';
 import { permitFor } from '../../testing/test-permit.js';
 
 function set(path: string, bytes = 1): Uint8Array {

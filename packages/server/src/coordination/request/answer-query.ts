@@ -20,7 +20,7 @@ import {
 } from '@zkl/wire';
 import { QUERY_NEEDS } from '../../security/auth/required-rights.js';
 import type { Permit } from '../../security/auth/permit.js';
-import { shownPath } from '../../base/errors/failure.js';
+import { shownPath } from '../../base/errors/request-failure.js';
 
 /** Maximum number of reads in one multi-read request. */
 export const MULTI_READS_MAX = 1_024;

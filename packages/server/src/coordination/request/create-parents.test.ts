@@ -2,13 +2,13 @@ import { ZnodeStateMachine } from '@zkl/state-machine';
 import { CREATE_MODES, decodeCommand, encodeCommand, type Command, type CommandTags, type Result } from '@zkl/wire';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { Failure } from '../../base/errors/failure.js';
+import type { Failure } from '../../base/errors/request-failure.js';
 import type { Permit } from '../../security/auth/permit.js';
 import { LevelGate } from '../../replica/feature-levels/level-gate.js';
-import { growthOf } from '../leader/write-growth.js';
+import { growthOf } from '../leader/estimate-data-growth.js';
 import { admitWrite } from './admit-write.js';
 import { parentsToSend, resultOfParents } from './create-parents.js';
-import { CLIENT, rulesOf } from '../../testing/test-admit.js';
+import { CLIENT, rulesOf } from '../../testing/test-write-rules.js';
 import { permitFor } from '../../testing/test-permit.js';
 
 const SESSION = { epoch: 1, counter: 2 };

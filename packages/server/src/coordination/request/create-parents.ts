@@ -18,7 +18,7 @@ import {
   type Result,
   type TransactionCommand,
 } from '@zkl/wire';
-import { rejected, type Failure } from '../../base/errors/failure.js';
+import { rejected, type Failure } from '../../base/errors/request-failure.js';
 import { RETRY_LATER, type NotSent } from '../../base/proposal-reply.js';
 import type { LevelGate } from '../../replica/feature-levels/level-gate.js';
 

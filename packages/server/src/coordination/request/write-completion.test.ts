@@ -1,10 +1,10 @@
 import { ZnodeStateMachine } from '@zkl/state-machine';
 import { encodeCommand, type Command, type Result } from '@zkl/wire';
 import { expect, it, vi } from 'vitest';
-import { outcomeUnknown } from '../../base/errors/failure.js';
+import { outcomeUnknown } from '../../base/errors/request-failure.js';
 import { testOwners } from '../../testing/test-owners.js';
 import { permitFor } from '../../testing/test-permit.js';
-import { ReplicatedLimits } from '../client-limits/replicated-limits.js';
+import { ReplicatedLimits } from '../client-limits/session-client-id-limits.js';
 import { WriteCompletion } from './write-completion.js';
 
 const zxid = { epoch: 1, counter: 1 };

@@ -8,9 +8,9 @@ import {
   type ErrorCode,
   type Result,
 } from '@zkl/wire';
-import type { Failure } from '../../base/errors/failure.js';
-import type { Client } from '../client-limits/owners.js';
-import type { ReplicatedLimits } from '../client-limits/replicated-limits.js';
+import type { Failure } from '../../base/errors/request-failure.js';
+import type { Client } from '../client-limits/per-owner-accounting.js';
+import type { ReplicatedLimits } from '../client-limits/session-client-id-limits.js';
 import { resultOfParents } from './create-parents.js';
 import type { WriteReply } from './write-path.js';
 

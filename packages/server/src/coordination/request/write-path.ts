@@ -3,7 +3,7 @@ import { decodeResult, type Result } from '@zkl/state-machine';
 import type { ForwardReply } from '../../peer/messages/forward-reply.js';
 import type { ClusterView } from '../../replica/cluster-view.js';
 import type { GiveUp } from './deadline.js';
-import { outcomeUnknown, rejected, type Failure } from '../../base/errors/failure.js';
+import { outcomeUnknown, rejected, type Failure } from '../../base/errors/request-failure.js';
 import { LeaderWait, noLeader, type QuorumCheck } from './leader-wait.js';
 import type { ProposalRefusal, ProposalReply } from '../../base/proposal-reply.js';
 import { afterRefusal, leaderForWrites, Backoff } from './write-retry.js';

@@ -10,7 +10,7 @@
  */
 import { compareZxid, formatZxid, maxZxid, ZXID_ZERO, type RefusalReason, type Zxid } from '@zkl/consensus';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
-import { rejected, type Failure } from '../../base/errors/failure.js';
+import { rejected, type Failure } from '../../base/errors/request-failure.js';
 import type { Logger } from '../../base/logging/logger.js';
 import type { ClusterView } from '../../replica/cluster-view.js';
 import { EpochGaps } from './epoch-gaps.js';

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { rejected } from '../../base/errors/failure.js';
+import { rejected } from '../../base/errors/request-failure.js';
 import {
   awaitedBy,
   secretHashOf,

@@ -4,7 +4,7 @@ import type { ZnodeStateMachine } from '@zkl/state-machine';
 import type { Permit } from '../../security/auth/permit.js';
 import type { RollbackDetector, SeenZxid } from '../rollback/rollback-detector.js';
 import type { GiveUp } from '../request/deadline.js';
-import { rejected, type Failure } from '../../base/errors/failure.js';
+import { rejected, type Failure } from '../../base/errors/request-failure.js';
 
 /** A session id, and the secret that proves the client's right to use the session. */
 export interface SessionCredentials extends SeenZxid {

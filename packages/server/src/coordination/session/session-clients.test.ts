@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { CLIENT as OPENER } from '../../testing/test-admit.js';
+import { CLIENT as OPENER } from '../../testing/test-write-rules.js';
 import { permitFor } from '../../testing/test-permit.js';
 import { SessionClients } from './session-clients.js';
 

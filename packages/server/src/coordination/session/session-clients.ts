@@ -1,5 +1,5 @@
 import type { Zxid } from '@zkl/consensus';
-import type { Client } from '../client-limits/owners.js';
+import type { Client } from '../client-limits/per-owner-accounting.js';
 import { SessionMap } from './session-map.js';
 
 /** The client of a session's stream: `SessionClient` in the proto. */

@@ -1,6 +1,6 @@
 import { appendWrite, ByteWriter } from '@zkl/wire';
 import { expect, it, vi } from 'vitest';
-import { CLIENT, rulesOf } from '../../testing/test-admit.js';
+import { CLIENT, rulesOf } from '../../testing/test-write-rules.js';
 import { OperationParser, type ParserStream } from './operation-parser.js';
 import type { SessionStreamDependencies } from './stream-dependencies.js';
 import type { StreamWrite } from './stream-write.js';

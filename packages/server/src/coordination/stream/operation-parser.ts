@@ -8,18 +8,18 @@ import {
   KIND_MASK,
   OperationReader,
 } from '@zkl/wire';
-import { rejected } from '../../base/errors/failure.js';
-import { CallerStamper } from '../../security/auth/caller-stamper.js';
+import { rejected } from '../../base/errors/request-failure.js';
+import { CallerStamper } from '../../security/auth/prefix-writes-with-caller.js';
 import { CLASS_NEEDS } from '../../security/auth/required-rights.js';
 import type { Permit } from '../../security/auth/permit.js';
-import type { Client } from '../client-limits/owners.js';
+import type { Client } from '../client-limits/per-owner-accounting.js';
 import { admitWrite, type CheckWrite } from '../request/admit-write.js';
 import { WriteCompletion } from '../request/write-completion.js';
 import { commandFailure } from './check-write.js';
 import { countedKind } from './operation-counts.js';
 import type { OperationQueue } from './operation-queue.js';
 import type { StreamAttachment } from './stream-attachment.js';
-import type { StreamBarriers } from './stream-barriers.js';
+import type { StreamBarriers } from './stream-read-barriers.js';
 import type { SessionStreamDependencies } from './stream-dependencies.js';
 import type { StreamOperation } from './stream-operation.js';
 import type { StreamOutput, StreamPort } from './stream-output.js';

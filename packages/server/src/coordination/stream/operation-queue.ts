@@ -1,6 +1,6 @@
 import { CLASS_READ, CLASS_WATCH, type ErrorCode } from '@zkl/wire';
-import type { Failure } from '../../base/errors/failure.js';
-import type { Owner } from '../client-limits/owners.js';
+import type { Failure } from '../../base/errors/request-failure.js';
+import type { Owner } from '../client-limits/per-owner-accounting.js';
 import type { SessionStreamDependencies } from './stream-dependencies.js';
 import { queuedBytes } from './stream-limits.js';
 import type { StreamOperation } from './stream-operation.js';

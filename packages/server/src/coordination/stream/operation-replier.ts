@@ -16,13 +16,13 @@ import {
 } from '@zkl/wire';
 import type { Permit } from '../../security/auth/permit.js';
 import { answerQuery, refusedReply } from '../request/answer-query.js';
-import type { StreamBarriers } from './stream-barriers.js';
+import type { StreamBarriers } from './stream-read-barriers.js';
 import type { SessionStreamDependencies } from './stream-dependencies.js';
 import type { StreamOperation } from './stream-operation.js';
 import type { StreamOutput } from './stream-output.js';
 import type { StreamWatches } from './stream-watches.js';
 import type { StreamWrite } from './stream-write.js';
-import type { Owner } from '../client-limits/owners.js';
+import type { Owner } from '../client-limits/per-owner-accounting.js';
 
 /** What an `OperationReplier` needs of the stream that owns it. */
 export interface ReplierStream {

@@ -10,7 +10,7 @@ import {
   type WatchOptions,
 } from '@zkl/wire';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { rejected } from '../../base/errors/failure.js';
+import { rejected } from '../../base/errors/request-failure.js';
 import { TestCoordination, type TestSettings } from '../../testing/test-coordination.js';
 import { permitFor } from '../../testing/test-permit.js';
 import { TestStream } from '../../testing/test-stream.js';

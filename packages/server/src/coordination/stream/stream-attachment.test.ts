@@ -1,6 +1,6 @@
 import { ZXID_ZERO } from '@zkl/consensus';
 import { expect, it } from 'vitest';
-import { rejected } from '../../base/errors/failure.js';
+import { rejected } from '../../base/errors/request-failure.js';
 import type { AccessVerdict } from '../session/session-access.js';
 import { StreamAttachment, type AttachmentDependencies } from './stream-attachment.js';
 

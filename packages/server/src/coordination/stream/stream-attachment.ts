@@ -1,5 +1,5 @@
 import { compareZxid, ZXID_ZERO, type Zxid } from '@zkl/consensus';
-import { rejected, type Failure } from '../../base/errors/failure.js';
+import { rejected, type Failure } from '../../base/errors/request-failure.js';
 import type { Permit } from '../../security/auth/permit.js';
 import type { RollbackDetector } from '../rollback/rollback-detector.js';
 import type { AccessVerdict, SessionAccess, SessionCredentials } from '../session/session-access.js';
@@ -8,7 +8,7 @@ import {
   touchBatchDelayMs,
   type SessionToucher,
   type TouchOutcome,
-} from '../session/session-toucher.js';
+} from '../session/heartbeat-forwarder.js';
 
 /**
  * The version of the binary encoding of stream operations and replies that this server supports.

@@ -1,6 +1,6 @@
 import { appendReply, decodeResult, type Result, type TurnReply } from '@zkl/wire';
 import { NEEDS } from '../../security/auth/required-rights.js';
-import type { Client } from '../client-limits/owners.js';
+import type { Client } from '../client-limits/per-owner-accounting.js';
 import type { TurnWaiter } from '../lock-queue/lock-queues.js';
 import type { SessionStreamDependencies } from './stream-dependencies.js';
 import type { StreamOutput } from './stream-output.js';

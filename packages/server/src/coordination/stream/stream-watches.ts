@@ -1,6 +1,6 @@
 import { CLASS_PROGRESS, CLASS_WATCH, type OperationReader, type Reply, type Result } from '@zkl/wire';
-import { rejected } from '../../base/errors/failure.js';
-import type { Client } from '../client-limits/owners.js';
+import { rejected } from '../../base/errors/request-failure.js';
+import type { Client } from '../client-limits/per-owner-accounting.js';
 import { refusedReply } from '../request/answer-query.js';
 import { openWatch } from '../watch/open-watch.js';
 import type { Watcher } from '../watch/watcher.js';

@@ -1,6 +1,6 @@
 import type { Zxid } from '@zkl/consensus';
 import { decodeResult, KIND_AS, type ErrorCode, type Result } from '@zkl/wire';
-import type { Owner } from '../client-limits/owners.js';
+import type { Owner } from '../client-limits/per-owner-accounting.js';
 import type { WriteCompletion } from '../request/write-completion.js';
 
 /**

@@ -1,7 +1,7 @@
 import { ChangeView } from '@zkl/state-machine';
-import { addChangeKeys, watchKeys } from './change-keys.js';
+import { addChangeKeys, watchKeys } from './history-index-keys.js';
 import type { ChangeSource } from './change-source.js';
-import { IndexSegment, SEGMENT_CHANGES_MAX } from './index-segment.js';
+import { IndexSegment, SEGMENT_CHANGES_MAX } from './history-index-segment.js';
 import type { Indexed } from './path-index.js';
 
 /** Looking up one watch in a segment takes about as long as reading this many changes. */

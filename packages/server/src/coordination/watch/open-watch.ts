@@ -1,6 +1,6 @@
-import { rejected, type Failure } from '../../base/errors/failure.js';
+import { rejected, type Failure } from '../../base/errors/request-failure.js';
 import { NEEDS } from '../../security/auth/required-rights.js';
-import type { Client } from '../client-limits/owners.js';
+import type { Client } from '../client-limits/per-owner-accounting.js';
 import type { WatchHub, WatchStart } from './watch-hub.js';
 import type { Watcher } from './watcher.js';
 

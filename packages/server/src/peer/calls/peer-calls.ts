@@ -1,6 +1,6 @@
 import { setMaxListeners } from 'node:events';
 import type { ServerId, SnapshotReader } from '@zkl/consensus';
-import type { MemberAddress } from '../../options/members.js';
+import type { MemberAddress } from '../../options/parse-member-addresses.js';
 import { dialPeer, type Dialled, type PeerAddress } from '../connection/dial.js';
 import type { FrameSocket } from '../connection/frame-socket.js';
 import type { Purpose } from '../messages/handshake-codec.js';

@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { formatAddress, type MemberAddress } from '../../options/members.js';
+import { formatAddress, type MemberAddress } from '../../options/parse-member-addresses.js';
 import { RecordedEvents, TestCluster, until, type TestPeer } from '../../testing/peer-cluster.js';
 import { EMPTY_HANDSHAKE_HOOKS } from '../connection/empty-handshake-hooks.js';
 import type { MemberReply, MemberRequest } from '../messages/member-request.js';

@@ -3,7 +3,7 @@
  * the sender may have no id yet, and the leader may be a server that the sender does not know.
  */
 
-import { formatAddress, parseAddress, type MemberAddress } from '../../options/members.js';
+import { formatAddress, parseAddress, type MemberAddress } from '../../options/parse-member-addresses.js';
 import type { Dialled } from '../connection/dial.js';
 import { FRAME } from '../frames/frame.js';
 import type { FrameCursor } from '../frames/frame-cursor.js';

@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { isIP, type Socket } from 'node:net';
 import { connect, type SecureContext, type TLSSocket } from 'node:tls';
 import type { ServerId } from '@zkl/consensus';
-import { checkName } from '../../security/certificates/check-name.js';
+import { checkName } from '../../security/certificates/check-host-name.js';
 import { PEER_MAGIC } from '../frames/peer-magic.js';
 import type { PeerError } from '../peer-error.js';
 

@@ -1,6 +1,6 @@
 import type { ServerId } from '@zkl/consensus';
 import type { Logger } from '../../base/logging/logger.js';
-import { formatAddress } from '../../options/members.js';
+import { formatAddress } from '../../options/parse-member-addresses.js';
 import { dialPeer, type Dialled, type PeerAddress } from './dial.js';
 import type { LocalIdentity } from './handshake.js';
 import { isMisconfiguration, isRoutine, peerErrorOf, type PeerError } from '../peer-error.js';

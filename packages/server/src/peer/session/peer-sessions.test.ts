@@ -1,6 +1,6 @@
 import type { ServerId } from '@zkl/consensus';
 import { afterEach, describe, expect, it } from 'vitest';
-import { formatAddress, type MemberAddress } from '../../options/members.js';
+import { formatAddress, type MemberAddress } from '../../options/parse-member-addresses.js';
 import { RecordedEvents, TestCluster, until } from '../../testing/peer-cluster.js';
 import { EMPTY_HANDSHAKE_HOOKS } from '../connection/empty-handshake-hooks.js';
 import type { HandshakeInfo } from '../messages/handshake-info.js';

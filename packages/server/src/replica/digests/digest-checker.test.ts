@@ -6,7 +6,7 @@ import { silentLogger } from '../../base/logging/logger.js';
 import type { DigestMessage } from '../../peer/messages/digest-codec.js';
 import { DigestRing } from './digest-ring.js';
 import { DigestChecker, type StateMemory } from './digest-checker.js';
-import { Witness } from './witness.js';
+import { Witness } from './independent-state-flag.js';
 
 const WRITES_A_BLOCK = 10;
 

@@ -5,7 +5,7 @@ import type { Logger } from '../../base/logging/logger.js';
 import type { StatePoint, StateVerdict, DigestMessage } from '../../peer/messages/digest-codec.js';
 import type { DigestRing } from './digest-ring.js';
 import { DigestComparator, type ResyncOrder, type ComparisonResult } from './digest-comparator.js';
-import type { Witness } from './witness.js';
+import type { Witness } from './independent-state-flag.js';
 
 /** The leader runs one comparison step for this many peer pings, which is once a second. */
 const PINGS_PER_STEP = 2;

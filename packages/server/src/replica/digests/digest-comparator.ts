@@ -1,7 +1,7 @@
 import { compareZxid, type ServerId } from '@zkl/consensus';
 import type { StatePoint, StateVerdict } from '../../peer/messages/digest-codec.js';
 import type { Membership } from '../membership.js';
-import type { Witness } from './witness.js';
+import type { Witness } from './independent-state-flag.js';
 
 /**
  * After this many steps (seconds), a round ends without the followers that have not answered, since

@@ -9,7 +9,7 @@ import {
   levelOfKind,
 } from '@zkl/wire';
 import { KIND_PUT_WITH_TTL } from '@zkl/wire/internal';
-import { rejected, type Failure } from '../../base/errors/failure.js';
+import { rejected, type Failure } from '../../base/errors/request-failure.js';
 import type { MemberLevel } from './plan-next-step.js';
 
 /** What `LevelGate` needs from the rest of the server. */

@@ -7,7 +7,7 @@ import type { StatePoint } from '../../peer/messages/digest-codec.js';
 import type { TcpPeerTransport } from '../../peer/tcp-peer-transport.js';
 import type { Membership } from '../membership.js';
 import type { ResyncOptions } from '../resync.js';
-import type { IdentityDelays } from './identity-delays.js';
+import type { IdentityDelays } from './mismatch-delays.js';
 
 /** What `ClusterIdentity` needs from the rest of the server. */
 export interface ClusterIdentityOptions {

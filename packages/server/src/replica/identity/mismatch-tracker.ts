@@ -1,6 +1,6 @@
 import type { ServerId } from '@zkl/consensus';
 import type { Mismatch, MismatchCode, ServerInfo } from './find-mismatch.js';
-import { IDENTITY_DELAYS, type IdentityDelays } from './identity-delays.js';
+import { IDENTITY_DELAYS, type IdentityDelays } from './mismatch-delays.js';
 
 interface Report {
   readonly code: MismatchCode;

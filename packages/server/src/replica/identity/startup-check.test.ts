@@ -8,7 +8,7 @@ import type { ResyncOptions } from '../resync.js';
 import { logList, memberListOf } from '../../testing/test-member-lists.js';
 import type { ServerInfo } from './find-mismatch.js';
 import type { ClusterIdentityOptions } from './identity-options.js';
-import { ReportedLists } from './reported-lists.js';
+import { ReportedLists } from './reported-member-lists.js';
 import { StartupCheck } from './startup-check.js';
 
 const zxid = (counter: number) => ({ epoch: 1, counter });

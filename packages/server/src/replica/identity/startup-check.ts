@@ -3,8 +3,8 @@ import type { HandshakeInfo } from '../../peer/messages/handshake-info.js';
 import type { Mismatch, ServerInfo } from './find-mismatch.js';
 import type { ClusterIdentityOptions } from './identity-options.js';
 import { LogThrottle } from './log-throttle.js';
-import { hasData, isFresh } from './recovered-log.js';
-import type { ReportedLists } from './reported-lists.js';
+import { hasData, isFresh } from './recovered-log-checks.js';
+import type { ReportedLists } from './reported-member-lists.js';
 
 /** How long to wait before asking again whether a serving peer still has different limits. */
 const QUERY_AGAIN_MS = 1_000;

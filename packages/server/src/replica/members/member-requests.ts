@@ -1,6 +1,6 @@
 import type { ServerId } from '@zkl/consensus';
-import { outcomeUnknown, rejected, type Failure } from '../../base/errors/failure.js';
-import { formatAddress, type MemberAddress } from '../../options/members.js';
+import { outcomeUnknown, rejected, type Failure } from '../../base/errors/request-failure.js';
+import { formatAddress, type MemberAddress } from '../../options/parse-member-addresses.js';
 import type { RemoteIdentity } from '../../peer/connection/handshake.js';
 import {
   NO_LEADER,

@@ -1,7 +1,7 @@
 import type { ServerId } from '@zkl/consensus';
 import type { ReplicaCore } from '../replica-core.js';
 import { syncedMemberIds } from './synced-members.js';
-import type { MemberReports } from './member-reports.js';
+import type { MemberReports } from './voter-fitness-reports.js';
 import type { MemberState } from './plan-voters.js';
 
 /** Where the leader learns about the members. */

@@ -1,7 +1,7 @@
 import { formatZxid, type Member, type NodeStatus } from '@zkl/consensus';
 import { SERVER_REMOVED } from '@zkl/wire/internal';
 import { zxidToBigint } from '../../base/zxid-codec.js';
-import { formatAddress } from '../../options/members.js';
+import { formatAddress } from '../../options/parse-member-addresses.js';
 import type { ClusterView } from '../cluster-view.js';
 import type { ClusterIdentity } from '../identity/cluster-identity.js';
 import { LogThrottle } from '../identity/log-throttle.js';

@@ -9,7 +9,7 @@ import {
 } from '@zkl/consensus';
 import type { ErrorCode } from '@zkl/wire';
 import { isWildcard } from '../../options/member-options.js';
-import { isLoopback, parseAddress } from '../../options/members.js';
+import { isLoopback, parseAddress } from '../../options/parse-member-addresses.js';
 import { describeFormerOwner } from '../../peer/reassigned-id.js';
 import type { LeaderReply } from '../../peer/messages/member-request.js';
 

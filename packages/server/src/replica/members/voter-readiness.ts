@@ -1,6 +1,6 @@
 import type { ServerId } from '@zkl/consensus';
 import type { ReplicaCore } from '../replica-core.js';
-import type { MemberReports } from './member-reports.js';
+import type { MemberReports } from './voter-fitness-reports.js';
 
 const CHECK_EVERY_MS = 20;
 

@@ -18,7 +18,7 @@ import { parsePolicy, parsePolicyAsync } from './parse-policy.js';
 import { Permit, type PermitIssuer } from './permit.js';
 import { Policy } from './policy.js';
 import { logWarnings, statusOf, type PolicyStatus } from './policy-status.js';
-import { Refusals } from './refusals.js';
+import { Refusals } from './denied-call-tracker.js';
 import { JwtVerifier } from './jwt-verifier.js';
 import { bearerOf, looksSigned, readToken, type PresentedToken } from './bearer-tokens.js';
 

@@ -1,9 +1,9 @@
 import type { ZnodeStateMachine } from '@zkl/state-machine';
 import { isOpenAcl, OPEN_ACL } from '@zkl/wire';
-import { shownPath } from '../../base/errors/failure.js';
+import { shownPath } from '../../base/errors/request-failure.js';
 import type { Logger } from '../../base/logging/logger.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
-import { isDiscardedRead } from '../../base/errors/snapshot-load-failure.js';
+import { isDiscardedRead } from '../../base/errors/snapshot-still-loading.js';
 import type { AccessControl } from './access-control.js';
 import { ANYONE } from './caller.js';
 import type { Policy } from './policy.js';

@@ -8,9 +8,9 @@ import { silentLogger } from '../../base/logging/logger.js';
 import { QUERY_NEEDS } from './required-rights.js';
 import { parsePolicy } from './parse-policy.js';
 import { Permit } from './permit.js';
-import { Refusals } from './refusals.js';
+import { Refusals } from './denied-call-tracker.js';
 import { readToken } from './bearer-tokens.js';
-import { CallerStamper } from './caller-stamper.js';
+import { CallerStamper } from './prefix-writes-with-caller.js';
 
 const GRANTS = 1_000;
 const ROUNDS = 1_000;

@@ -1,5 +1,5 @@
 import type { SocketSecurity } from '../tls/socket-security.js';
-import { isLoopback } from '../../options/members.js';
+import { isLoopback } from '../../options/parse-member-addresses.js';
 import { ANYONE, type Caller } from './caller.js';
 import type { Policy } from './policy.js';
 import { CLOCK_TOLERANCE_MS, NO_KEY, EXPIRED, quoteClaim, type JwtVerifier } from './jwt-verifier.js';

@@ -2,12 +2,12 @@ import { asCaller, CommandReader, encodeCommand, LEVEL_OF_CALLERS } from '@zkl/w
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { silentLogger, type LogFields, type Logger } from '../../base/logging/logger.js';
 import { AuditLog } from '../audit-log.js';
-import { CallerStamper } from './caller-stamper.js';
+import { CallerStamper } from './prefix-writes-with-caller.js';
 import type { Trust } from './identify-caller.js';
 import { NEEDS } from './required-rights.js';
 import { Permit } from './permit.js';
 import { Policy } from './policy.js';
-import { Refusals } from './refusals.js';
+import { Refusals } from './denied-call-tracker.js';
 import { CLOCK_TOLERANCE_MS, JwtVerifier } from './jwt-verifier.js';
 import { readToken, type PresentedToken } from './bearer-tokens.js';
 

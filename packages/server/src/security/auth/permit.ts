@@ -1,7 +1,7 @@
 import { formatZxid, type Zxid } from '@zkl/consensus';
 import { KIND_SET_QUOTA, TIMER_MS_MAX, type CommandReader, type ErrorCode, type Result } from '@zkl/wire';
 import type { AuditEntry, AuditLog } from '../audit-log.js';
-import { rejected, shownPath, type Failure } from '../../base/errors/failure.js';
+import { rejected, shownPath, type Failure } from '../../base/errors/request-failure.js';
 import { auditEntriesOf } from './audit-write.js';
 import { ANYONE } from './caller.js';
 import { identify, type Identity, type Origin, type Trust } from './identify-caller.js';
@@ -13,7 +13,7 @@ import {
   type MissingRight,
 } from './missing-rights.js';
 import { KIND_NEEDS, METHOD_NEEDS, UNKNOWN, type Requirement } from './required-rights.js';
-import type { Refusals } from './refusals.js';
+import type { Refusals } from './denied-call-tracker.js';
 import { hasMark, withMark, withoutMark } from './session-caller-mark.js';
 import { CLOCK_TOLERANCE_MS } from './jwt-verifier.js';
 import { readToken, type PresentedToken } from './bearer-tokens.js';
@@ -158,7 +158,7 @@ export class Permit {
     return this.isEnforced ? unwritableDepth(this.#identity.caller, reader) : 0;
   }
 
-  /** Whether this authorized command needs the mark of `keeps-quotas.ts`. */
+  /** Whether this authorized command needs the mark of `quota-guard-prefix.ts`. */
   mustKeepQuotas(reader: CommandReader): boolean {
     return this.isEnforced && (reader.kind === KIND_SET_QUOTA || deletesWithoutAdmin(this.#identity.caller, reader));
   }

@@ -1,5 +1,5 @@
 import type { Logger } from '../../base/logging/logger.js';
-import { isLoopback } from '../../options/members.js';
+import { isLoopback } from '../../options/parse-member-addresses.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 import { ANYONE } from './caller.js';
 import type { Policy, PolicyContent } from './policy.js';

@@ -3,7 +3,7 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
-import { checkName } from './check-name.js';
+import { checkName } from './check-host-name.js';
 import { certificatesIn, certificateInfoOf } from './certificate-info.js';
 import { describeCertificates, ensureCertificate, writeAuthority, writeCertificate } from './index.js';
 import { signCertificate } from './sign-certificate.js';

@@ -2,7 +2,7 @@ import { ServerError } from '../../base/errors/server-error.js';
 import type { WatchedFiles } from '../../base/files/watched-files.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 import { NO_CA_FOR_PEERS } from '../../options/tls-options.js';
-import { findTlsProblems } from './own-certificate.js';
+import { findTlsProblems } from './find-tls-problems.js';
 import { tlsFiles } from './tls-files.js';
 
 /**

@@ -2,7 +2,7 @@ import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { createServer, type Server, type TlsOptions, type TLSSocket } from 'node:tls';
 import { certificateInfoOf, hasUse } from '../certificates/certificate-info.js';
-import { whenFirstRecord } from './first-record.js';
+import { whenFirstRecord } from './await-client-hello.js';
 import { HandshakeQueue } from './handshake-queue.js';
 import { markSecure } from './socket-security.js';
 import type { TlsMaterial } from './tls-files.js';

@@ -2,7 +2,7 @@ import { nextVoters, type ServerId } from '@zkl/consensus';
 import { UNITS_PER_TICK } from '../../shared/ticks.js';
 import type { CoreServer } from '../server.js';
 import { isServingLeader } from '../workload.js';
-import { Requests } from './requests.js';
+import { Requests } from './membership-request-tracker.js';
 import type { MemberContext } from './context.js';
 
 /**

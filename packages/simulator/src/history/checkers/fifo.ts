@@ -1,6 +1,6 @@
 import { describeRecord } from '../describe-record.js';
 import type { HistoryFault } from '../violations.js';
-import type { Placement } from '../place-observations.js';
+import type { Placement } from '../infer-write-zxids.js';
 import { isAnswered, isCall, isRead, isUnknown, isWrite, type Call, type HistoryRecord } from '../record.js';
 
 type Placed = Call & { readonly zxid: number };

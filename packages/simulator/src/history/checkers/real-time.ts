@@ -1,6 +1,6 @@
 import { describeRecord } from '../describe-record.js';
 import type { HistoryFault } from '../violations.js';
-import { KnownZxids } from '../known-zxids.js';
+import { KnownZxids } from '../highest-zxid-timeline.js';
 import { isAnswered, isCall, isLinearizable, isWrite, type Call, type HistoryRecord } from '../record.js';
 
 /**

@@ -1,6 +1,6 @@
 import { endOf, ZXID_ZERO, type Block, type RecoveredLog } from '@zkl/consensus';
 import { expect, it } from 'vitest';
-import { DurableLog } from '../../shared/durable-log.js';
+import { DurableLog } from '../../shared/durability-tracker.js';
 import type { NodeView } from '../checker.js';
 import type { NodeServer } from '../server.js';
 import { electableHasCommits } from './electable-has-commits.js';

@@ -1,5 +1,5 @@
 import type { FaultContext, FaultyServer, Link } from '../faults.js';
-import type { Events } from '../run-events.js';
+import type { Events } from '../drive-event-loop.js';
 import type { LivenessSettings, PermanentFault } from './settings.js';
 
 /** A hung disk never responds, a full one rejects writes, and a failing one ends the process. */

@@ -5,7 +5,7 @@ import { ReadWriteLock } from '@zkl/client-sdk/recipes/read-write-lock';
 import { textOf } from '../../shared/committed-log.js';
 import type { WorldClient } from '../client.js';
 import { makeCall, type Plan } from './call.js';
-import { drawCall } from './calls-actor.js';
+import { drawCall } from './random-calls-actor.js';
 import { watchActor } from './watch-actor.js';
 
 const PARENT = '/e';

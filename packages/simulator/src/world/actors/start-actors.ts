@@ -3,13 +3,13 @@ import { makeCall } from './call.js';
 import { holderActor } from './holder-actor.js';
 import { leaseActor } from './lease-actor.js';
 import { mirrorActor } from './mirror-actor.js';
-import { parentsActor } from './parents-actor.js';
+import { parentsActor } from './parent-znodes-actor.js';
 import { partitionsActor, stopWorkers } from './partitions-actor.js';
-import { permitsActor } from './permits-actor.js';
+import { permitsActor } from './semaphore-actor.js';
 import { sessionActor } from './session-actor.js';
 import { ttlActor } from './ttl-actor.js';
 import { watchActor } from './watch-actor.js';
-import { callsActor, prepare, sequentialPlan } from './calls-actor.js';
+import { callsActor, prepare, sequentialPlan } from './random-calls-actor.js';
 
 /** Starts the concurrent actors that make up a simulated client's workload. */
 export function startActors(client: WorldClient): void {

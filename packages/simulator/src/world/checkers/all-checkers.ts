@@ -7,7 +7,7 @@ import { ephemeralsLiveWithSessions } from './ephemerals-live-with-sessions.js';
 import { equalReplicas } from './equal-replicas.js';
 import { eventsComeFirst } from './events-come-first.js';
 import { exactlyOnce } from './exactly-once.js';
-import { historyHolds } from './history-holds.js';
+import { historyHolds } from './linearizable-history.js';
 import { holderDeadline } from './holder-deadline.js';
 import { memberChanges } from './member-changes.js';
 import { mirrorIsState } from './mirror-is-state.js';

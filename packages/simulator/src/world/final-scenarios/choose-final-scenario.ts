@@ -1,14 +1,14 @@
-import type { Events } from '../../shared/run-events.js';
+import type { Events } from '../../shared/drive-event-loop.js';
 import { reuseEpoch } from './reused-epoch.js';
-import { copyWrongState } from './copied-state.js';
+import { copyWrongState } from './copied-diverged-state.js';
 import { outlastDeadSession } from './dead-session.js';
 import type { ScenarioContext } from './final-scenario.js';
 import { giveUpWrites } from './given-up-writes.js';
-import { handWorkOn } from './handover.js';
+import { handWorkOn } from './writes-before-handover.js';
 import { pauseTogether } from './long-write.js';
 import { returnReplacedDirectory } from './replaced-directory.js';
 import { restoreTwice } from './restored-twice.js';
-import { rollBack } from './rollback.js';
+import { rollBack } from './data-directory-rollback.js';
 import { loseDiskBesideEmptyServers } from './second-bootstrap.js';
 import type { WorldSettings } from '../settings.js';
 import { contendWithSlowClient } from './slow-client.js';

@@ -1,5 +1,5 @@
 import { isZklError } from '@zkl/client-sdk';
-import type { Events } from '../../shared/run-events.js';
+import type { Events } from '../../shared/drive-event-loop.js';
 import { asClient, untilHighestLevel, type ScenarioContext } from './final-scenario.js';
 import type { WorldServer } from '../server.js';
 

@@ -2,7 +2,7 @@ import { isZklError } from '@zkl/client-sdk';
 import type { Random } from '@zkl/testing/virtual-time';
 import { LEVEL_MAX } from '@zkl/wire';
 import type { CommittedLog } from '../../shared/committed-log.js';
-import type { Events } from '../../shared/run-events.js';
+import type { Events } from '../../shared/drive-event-loop.js';
 import type { WorldClient } from '../client.js';
 import type { WorldNetwork } from '../network.js';
 import type { WorldServer } from '../server.js';

@@ -5,7 +5,7 @@
  */
 import * as zkl from '@zkl/client-sdk';
 import { UNITS_PER_MS } from '@zkl/testing/virtual-time';
-import type { Events } from '../../shared/run-events.js';
+import type { Events } from '../../shared/drive-event-loop.js';
 import { makeCall } from '../actors/call.js';
 import { showZxid } from '../checker.js';
 import type { WorldClient } from '../client.js';

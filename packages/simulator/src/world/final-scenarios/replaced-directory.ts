@@ -1,4 +1,4 @@
-import type { Events } from '../../shared/run-events.js';
+import type { Events } from '../../shared/drive-event-loop.js';
 import { asClient, UNCHECKED, untilHighestLevel, write, type ScenarioContext } from './final-scenario.js';
 import type { WorldServer } from '../server.js';
 

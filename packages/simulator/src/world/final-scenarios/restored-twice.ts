@@ -1,6 +1,6 @@
 import { restoreEpoch } from '@zkl/server/testing';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
-import type { Events } from '../../shared/run-events.js';
+import type { Events } from '../../shared/drive-event-loop.js';
 import { asClient, UNCHECKED, write, type ScenarioContext } from './final-scenario.js';
 import { restoredDisk } from '../restored-disk.js';
 import type { WorldServer } from '../server.js';

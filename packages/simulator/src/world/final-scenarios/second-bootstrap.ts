@@ -1,5 +1,5 @@
 import type { Link } from '../../shared/faults.js';
-import type { Events } from '../../shared/run-events.js';
+import type { Events } from '../../shared/drive-event-loop.js';
 import { asClient, UNCHECKED, write, type ScenarioContext } from './final-scenario.js';
 import type { WorldServer } from '../server.js';
 

@@ -1,6 +1,6 @@
 import { isZklError, type Session } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
-import type { Events } from '../../shared/run-events.js';
+import type { Events } from '../../shared/drive-event-loop.js';
 import { TICK_MS } from '../../shared/ticks.js';
 import type { WorldClient } from '../client.js';
 import { run, untilHighestLevel, type ScenarioContext } from './final-scenario.js';

@@ -1,10 +1,10 @@
 import { compareZxid, DEFAULT_TIMING, sameZxid, type NodeStatus } from '@zkl/consensus';
 import { UNITS_PER_MS } from '@zkl/testing/virtual-time';
 import { PermanentFaults, type DiskFault, type PermanentFaultContext } from '../../shared/liveness/permanent-faults.js';
-import { Scenes } from '../../shared/liveness/scenes.js';
+import { Scenes } from '../../shared/liveness/scripted-fault-scenes.js';
 import type { Scene } from '../../shared/liveness/settings.js';
-import { expectSteadyService, mayQueue, Progress, type Problem } from '../../shared/liveness/steady-service.js';
-import type { Events } from '../../shared/run-events.js';
+import { expectSteadyService, mayQueue, Progress, type Problem } from '../../shared/liveness/expect-steady-service.js';
+import type { Events } from '../../shared/drive-event-loop.js';
 import { Violation } from '../../shared/violation.js';
 import type { WorldClient } from '../client.js';
 import type { WorldNetwork } from '../network.js';
@@ -20,7 +20,7 @@ import {
   type Contender,
   type Watcher,
   type Writer,
-} from './probes.js';
+} from './probe-clients.js';
 
 type OwnParts = 'electionTimeout' | 'isQuorum' | 'crash' | 'restart' | 'slowDownDisk' | 'breakDisk';
 

@@ -3,7 +3,7 @@ import type { Trace } from '../../shared/trace.js';
 import type { WorldClient } from '../client.js';
 import type { WorldServer } from '../server.js';
 import type { WorldSettings } from '../settings.js';
-import type { MemberLists } from '../member-lists.js';
+import type { MemberLists } from '../member-list-tracker.js';
 import type { WorldMemberSettings } from '../member-settings.js';
 
 /** The state shared by the components that simulate membership changes. */

@@ -1,6 +1,6 @@
 import { UNITS_PER_MS } from '@zkl/testing/virtual-time';
 import type { WorldServer } from '../server.js';
-import { addressOf } from '../shared-options.js';
+import { addressOf } from '../common-server-options.js';
 import type { Placement } from '../member-options.js';
 import type { MemberContext } from './context.js';
 

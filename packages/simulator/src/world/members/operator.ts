@@ -1,10 +1,10 @@
 import { nextVoters, type Member, type MemberList } from '@zkl/consensus';
 import { UNITS_PER_MS } from '@zkl/testing/virtual-time';
 import type { WorldServer } from '../server.js';
-import { addressOf } from '../shared-options.js';
+import { addressOf } from '../common-server-options.js';
 import { Machines } from './machines.js';
-import { describeList } from '../member-lists.js';
-import { Requests } from './requests.js';
+import { describeList } from '../member-list-tracker.js';
+import { Requests } from './operator-calls.js';
 import { RollingReplacement } from './rolling-replacement.js';
 import type { MemberAction } from '../member-settings.js';
 import type { MemberContext } from './context.js';

@@ -2,7 +2,7 @@ import { UNITS_PER_MS } from '@zkl/testing/virtual-time';
 import type { WorldServer } from '../server.js';
 import type { MemberContext } from './context.js';
 import type { Machines } from './machines.js';
-import { describeList } from '../member-lists.js';
+import { describeList } from '../member-list-tracker.js';
 import { DEFAULT_GRACE_MS, type RollingSettings } from '../member-settings.js';
 
 /**

@@ -6,7 +6,7 @@ import type { CommittedLog } from '../../shared/committed-log.js';
 import { restoredDisk, snapshotOf } from '../restored-disk.js';
 import type { WorldServer } from '../server.js';
 import type { WorldSettings } from '../settings.js';
-import { describeList, MemberLists } from '../member-lists.js';
+import { describeList, MemberLists } from '../member-list-tracker.js';
 import { Operator } from './operator.js';
 import type { MemberContext } from './context.js';
 

@@ -9,7 +9,7 @@ import {
 import { decodeReplies, ERROR_CODES_EDITION } from '@zkl/wire';
 import { garbled } from '../../../transport/channel/call-results.js';
 import type { Channel, StreamEnd } from '../../../transport/channel/channel.js';
-import type { Streaming } from './streaming.js';
+import type { Streaming } from './node-streaming-parts.js';
 import { keepAliveOf } from './keep-alive-request.js';
 import {
   LAYOUT,

@@ -1,11 +1,11 @@
 import { create, toBinary } from '@bufbuild/protobuf';
 import { AttachResponseSchema } from '@zkl/protocol';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { SteadyClock } from '../../../client/session/steady-clock.js';
+import { SteadyClock } from '../../../client/session/sleep-aware-clock.js';
 import { ZklSession } from '../../../client/session/zkl-session.js';
-import { StreamServer } from '../../../testing/stream-server.js';
+import { StreamServer } from '../../../testing/fake-stream-server.js';
 import type { OpenChannel } from '../../../transport/channel/channel.js';
-import { STREAMING } from './streaming.js';
+import { STREAMING } from './node-streaming-parts.js';
 import { ClusterAccess } from '../../cluster-access.js';
 import { resolveOptions } from '../../shared/resolve-options.js';
 

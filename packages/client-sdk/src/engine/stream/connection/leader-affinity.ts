@@ -1,6 +1,6 @@
 /** Decides when an open stream should move to the leader. */
 
-import type { Origin } from '../../shared/operation.js';
+import type { Origin } from '../../shared/pipeline-operation.js';
 import type { StreamConnectionDependencies } from './pipeline-dependencies.js';
 
 /** Whether the client prefers the leader, and the leader is another server that it can use now. */

@@ -1,4 +1,4 @@
-import type { Streaming } from './streaming.js';
+import type { Streaming } from './node-streaming-parts.js';
 import type { AttachWelcome, ErrorDetail, WatchBatch } from '@zkl/protocol/lean';
 import type { Reply } from '@zkl/wire';
 import type { Failure } from '../../../transport/errors/call-failure.js';
@@ -10,7 +10,7 @@ import type { Traffic } from '../../cluster/connection-pair.js';
 import type { ExchangeDependencies } from './exchange-stream.js';
 import type { PipelineSession } from '../pipeline-session.js';
 import type { SeenZxid } from '../seen-zxid.js';
-import type { SharedWindow } from '../shared-window.js';
+import type { SharedWindow } from '../shared-send-window.js';
 import type { RetryRounds } from '../../cluster/retry-rounds.js';
 import type { ClientActivity } from '../pipeline-progress.js';
 

@@ -7,7 +7,7 @@ import {
   type Failure,
   type Problem,
 } from '../../../transport/errors/call-failure.js';
-import { Liveness } from '../../cluster/liveness.js';
+import { Liveness } from '../../cluster/server-liveness-check.js';
 import type { Refusal } from '../../../transport/channel/channel.js';
 import { RetryRounds } from '../../cluster/retry-rounds.js';
 import { BackoffTimer } from '../../cluster/backoff-timer.js';
@@ -18,10 +18,10 @@ import { ExchangeStream } from './exchange-stream.js';
 import { authRefusalOf } from '../operation-errors.js';
 import type { StreamConnectionEvents, StreamConnectionDependencies } from './pipeline-dependencies.js';
 import { shouldMoveToLeader } from './leader-affinity.js';
-import type { Origin } from '../../shared/operation.js';
+import type { Origin } from '../../shared/pipeline-operation.js';
 import type { SessionStream, SessionStreamEnd, SessionStreamListener } from './session-stream.js';
 import { explained } from '../../../transport/channel/call-results.js';
-import { backgroundTimeout } from '../../../base/runtime/process-hold.js';
+import { backgroundTimeout } from '../../../base/runtime/keep-process-alive.js';
 
 /** The minimum time between moves to a leader, in milliseconds: servers may name different ones. */
 const MOVE_PAUSE_MS = 1_000;

@@ -1,6 +1,6 @@
 import { compareZxids, ZXID_ZERO, type Zxid } from '@zkl/wire';
 import { toZxid } from '../../../base/zxid.js';
-import type { Operation } from '../../shared/operation.js';
+import type { Operation } from '../../shared/pipeline-operation.js';
 import { ReplyWaits, type Prober } from '../reply-waits.js';
 import type { StreamWatch } from './watch-registration.js';
 

@@ -1,4 +1,4 @@
-import type { Exclusion } from '../../shared/operation.js';
+import type { Exclusion } from '../../shared/pipeline-operation.js';
 
 interface Entry {
   /** The highest number of such a write. */

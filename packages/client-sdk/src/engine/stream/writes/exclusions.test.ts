@@ -1,7 +1,7 @@
 import { getEventListeners } from 'node:events';
 import type { ErrorCode, Reply } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
-import { IGNORED_BY_HANDOVERS } from '../../../base/call-markers/internal-call.js';
+import { IGNORED_BY_HANDOVERS } from '../../../base/call-markers/ignored-by-handovers.js';
 import type { Client } from '../../../client/api/client.js';
 import type { Session } from '../../../client/api/session.js';
 import type { ZklSession } from '../../../client/session/zkl-session.js';

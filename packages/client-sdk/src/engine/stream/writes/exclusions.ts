@@ -10,8 +10,8 @@
  * Without a stream, a handover is lost if the request with its exclusion gets no response.
  */
 import type { ErrorResult, RefusedReply, Reply } from '@zkl/wire';
-import { backgroundTimeout } from '../../../base/runtime/process-hold.js';
-import { controlOperation, type Exclusion, type Operation } from '../../shared/operation.js';
+import { backgroundTimeout } from '../../../base/runtime/keep-process-alive.js';
+import { controlOperation, type Exclusion, type Operation } from '../../shared/pipeline-operation.js';
 import type { AbandonedWrites } from './abandoned-writes.js';
 import type { OperationQueue } from '../operation-queue.js';
 import type { WriteIdentity } from './write-identity.js';

@@ -3,7 +3,7 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { Client } from '../../../client/api/client.js';
 import { createClientOver } from '../../../client/create-client-over.js';
 import { isZklError, type ZklError } from '../../../base/api/zkl-error.js';
-import { StreamServer } from '../../../testing/stream-server.js';
+import { StreamServer } from '../../../testing/fake-stream-server.js';
 
 /** For what is answered, not given up: as long as a slow machine needs. */
 const PATIENT = { timeoutMs: 15_000 };

@@ -1,6 +1,6 @@
 import type { WriteId } from '@zkl/wire';
-import { backgroundTimeout } from '../../../base/runtime/process-hold.js';
-import type { Exclusion, Operation } from '../../shared/operation.js';
+import { backgroundTimeout } from '../../../base/runtime/keep-process-alive.js';
+import type { Exclusion, Operation } from '../../shared/pipeline-operation.js';
 import type { AbandonedWrites } from './abandoned-writes.js';
 
 /**

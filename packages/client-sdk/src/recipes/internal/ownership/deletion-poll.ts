@@ -1,13 +1,13 @@
 import type { Watch } from '../../../base/api/watch.js';
 import { isZklError, type ZklError } from '../../../base/api/zkl-error.js';
-import { backgroundTimeout } from '../../../base/runtime/process-hold.js';
+import { backgroundTimeout } from '../../../base/runtime/keep-process-alive.js';
 import { onAbort } from '../../../base/signals/on-abort.js';
 import type { Session } from '../../../client/api/session.js';
-import type { Diagnostics } from '../../../engine/shared/diagnostics.js';
-import { outsideTasks } from '../../../engine/work/tasks.js';
+import type { Diagnostics } from '../../../engine/shared/background-diagnostics.js';
+import { outsideTasks } from '../../../engine/work/async-task-context.js';
 import { internalsOf } from '../internals-of.js';
 import { RECIPE_CALL_OPTIONS, type OwnZnode } from './own-znode.js';
-import { readGrantsOf, type ReadGrants } from './read-grants.js';
+import { readGrantsOf, type ReadGrants } from './policy-read-permissions.js';
 import { RecentDeletions } from './recent-deletions.js';
 
 /** The time from the start of one round to that of the next, in milliseconds. */

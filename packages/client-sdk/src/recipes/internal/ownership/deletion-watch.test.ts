@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { makeError } from '../../../base/api/zkl-error.js';
-import { MemoryQueue } from '../../../testing/memory-queue.js';
+import { MemoryQueue } from '../../../testing/memory-lock-queue.js';
 import { DeletionWatch } from './deletion-watch.js';
 
 const BUSY = makeError({ code: 'TOO_MANY_WATCHES', message: 'Busy', outcome: 'rejected', retryable: true });

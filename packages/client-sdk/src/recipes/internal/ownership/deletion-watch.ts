@@ -2,7 +2,7 @@ import type { Watch, WatchEvent } from '../../../base/api/watch.js';
 import type { Session } from '../../../client/api/session.js';
 import { isZklError } from '../../../base/api/zkl-error.js';
 import type { OwnZnode } from './own-znode.js';
-import { IGNORED_BY_HANDOVERS } from '../../../base/call-markers/internal-call.js';
+import { IGNORED_BY_HANDOVERS } from '../../../base/call-markers/ignored-by-handovers.js';
 import { deletionPollOf, type PolledZnode } from './deletion-poll.js';
 
 const DELETED = ['deleted'] as const;

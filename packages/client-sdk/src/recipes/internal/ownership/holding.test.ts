@@ -3,7 +3,7 @@ import { inspect } from 'node:util';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { Session } from '../../../client/api/session.js';
 import { INTERNALS } from '../../../client/internals.js';
-import { Work } from '../../../engine/work/work.js';
+import { Work } from '../../../engine/work/run-user-function.js';
 import { fakeInternals } from '../../../testing/fake-internals.js';
 import { RELEASED_REASON, SessionHolding } from './holding.js';
 import { drainOf } from '../internals-of.js';

@@ -1,9 +1,9 @@
 import type { Session } from '../../../client/api/session.js';
 import { promiseTry } from '../../../base/promises/promise-try.js';
 import { onAbort } from '../../../base/signals/on-abort.js';
-import { SignalUse } from '../../../engine/work/signal-use.js';
+import { SignalUse } from '../../../engine/work/abort-signal-tracking.js';
 import type { HandoverOptions } from '../../../engine/handover.js';
-import { SignalCarrier, type Ownership, type Work } from '../../../engine/work/work.js';
+import { SignalCarrier, type Ownership, type Work } from '../../../engine/work/run-user-function.js';
 import type { OnLoss } from './deletion-watch.js';
 import { deferredCloseOf, drainOf } from '../internals-of.js';
 

@@ -6,7 +6,7 @@ import type { Session } from '../../../client/api/session.js';
 import { diagnosticsOf, internalsOf } from '../internals-of.js';
 import { pause } from '../retry.js';
 import { IMPLICIT_CONTAINER } from '../../../base/call-markers/implicit-container.js';
-import { IGNORED_BY_HANDOVERS } from '../../../base/call-markers/internal-call.js';
+import { IGNORED_BY_HANDOVERS } from '../../../base/call-markers/ignored-by-handovers.js';
 import { rewordError } from '../reword-error.js';
 
 /** The longest possible timeout of a call. */

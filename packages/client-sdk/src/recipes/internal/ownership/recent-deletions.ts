@@ -1,6 +1,6 @@
 import { isZklError } from '../../../base/api/zkl-error.js';
-import { IGNORED_BY_HANDOVERS } from '../../../base/call-markers/internal-call.js';
-import { backgroundTimeout } from '../../../base/runtime/process-hold.js';
+import { IGNORED_BY_HANDOVERS } from '../../../base/call-markers/ignored-by-handovers.js';
+import { backgroundTimeout } from '../../../base/runtime/keep-process-alive.js';
 import { ZklWatch } from '../../../client/watch/zkl-watch.js';
 import { Caller } from '../../../engine/caller.js';
 import type { ClusterAccess } from '../../../engine/cluster-access.js';

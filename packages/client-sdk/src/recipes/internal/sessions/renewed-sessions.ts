@@ -2,10 +2,10 @@ import { isZklError } from '../../../base/api/zkl-error.js';
 import { joinSignals } from '../../../base/signals/join-signals.js';
 import type { Client } from '../../../client/api/client.js';
 import type { Session } from '../../../client/api/session.js';
-import { trackRun } from './duplicate-runs.js';
+import { trackRun } from './hot-reload-duplicates.js';
 import { deferredCloseOf, drainOf, internalsOf } from '../internals-of.js';
 import { openSessionWithRetry } from '../retry.js';
-import { IGNORED_BY_HANDOVERS } from '../../../base/call-markers/internal-call.js';
+import { IGNORED_BY_HANDOVERS } from '../../../base/call-markers/ignored-by-handovers.js';
 
 /** How long to wait for a session to close. After that, closing continues in the background. */
 const CLOSE_MS = 1_000;

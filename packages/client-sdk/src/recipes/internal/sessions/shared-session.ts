@@ -8,11 +8,11 @@ import { isTransient, openSessionWithRetry, createRetryDelay } from '../retry.js
 import type { SessionHolding } from '../ownership/holding.js';
 import { sendNow, sessionsWithFailedRelease } from '../ownership/own-znode.js';
 import { untilAborted } from '../until-aborted.js';
-import { backgroundTimeout } from '../../../base/runtime/process-hold.js';
+import { backgroundTimeout } from '../../../base/runtime/keep-process-alive.js';
 import { dispose } from '../../../base/signals/join-signals.js';
 import { onAbort } from '../../../base/signals/on-abort.js';
 import { withResolvers } from '../../../base/promises/with-resolvers.js';
-import { IGNORED_BY_HANDOVERS } from '../../../base/call-markers/internal-call.js';
+import { IGNORED_BY_HANDOVERS } from '../../../base/call-markers/ignored-by-handovers.js';
 
 /** How long the shared session stays open after its last use, in milliseconds. */
 const IDLE_MS = 60_000;

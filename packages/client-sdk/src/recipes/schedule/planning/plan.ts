@@ -6,7 +6,7 @@ import { isPlanAhead, PUNCTUAL_MS, trackClockStep } from './clock-step.js';
 import { trackDisagreement } from './cron-disagreement.js';
 import { RUNS_MAX, type EndedRun, type JobRecord, type OpenRun, type SkipReason } from '../record/job-record.js';
 import type { JobZnodes, Pause } from '../record/job-znodes.js';
-import { offPeriodsOf } from './off-period.js';
+import { offPeriodsOf } from './unlisted-periods.js';
 import { skipOverriddenTimes } from './overridden-times.js';
 import { timetableOf } from '../cron/timetable.js';
 

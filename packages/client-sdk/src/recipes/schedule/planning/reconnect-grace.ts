@@ -4,7 +4,7 @@
  */
 import type { Session } from '../../../client/api/session.js';
 import type { JobRecord } from '../record/job-record.js';
-import { offPeriodsOf } from './off-period.js';
+import { offPeriodsOf } from './unlisted-periods.js';
 import { plan, type Policy, type PlanInputs } from './plan.js';
 
 /** How much later than this instance the others may reconnect after an outage. */

@@ -8,7 +8,7 @@ import type { Child, Stat } from '../../../base/api/results.js';
 import { requirePath } from '../../../base/options/path.js';
 import { badArguments, describeValue } from '../../../base/options/validate.js';
 import type { Calls } from '../../../client/api/calls.js';
-import { decodeText } from '../../../engine/codec/data.js';
+import { decodeText } from '../../../engine/codec/znode-data.js';
 import { parseObject, type Expression } from './job-record.js';
 
 export const SCHEDULES_PATH = '/schedules';

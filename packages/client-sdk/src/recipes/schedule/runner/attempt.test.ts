@@ -8,7 +8,7 @@ import type { ScheduledRun } from '../../schedule.js';
 import { Attempt } from './attempt.js';
 import { newRecord, type JobRecord } from '../record/job-record.js';
 import type { JobSettings } from '../job-settings.js';
-import type { Reading, FencedJob } from './fenced-job.js';
+import type { Reading, FencedJob } from './fenced-job-store.js';
 
 const PLANNED: JobRecord = {
   ...newRecord({ cron: '* * * * *', timeZone: 'UTC' }),

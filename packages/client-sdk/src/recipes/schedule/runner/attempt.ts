@@ -1,11 +1,11 @@
 import { makeError, waitTimeout } from '../../../base/api/zkl-error.js';
 import { errorText } from '../../../base/redaction/error-text.js';
-import { backgroundTimeout } from '../../../base/runtime/process-hold.js';
+import { backgroundTimeout } from '../../../base/runtime/keep-process-alive.js';
 import { joinSignals } from '../../../base/signals/join-signals.js';
 import { onAbort } from '../../../base/signals/on-abort.js';
-import { closedError } from '../../../engine/work/drain.js';
-import type { Task } from '../../../engine/work/tasks.js';
-import { Work } from '../../../engine/work/work.js';
+import { closedError } from '../../../engine/work/shutdown-drain.js';
+import type { Task } from '../../../engine/work/async-task-context.js';
+import { Work } from '../../../engine/work/run-user-function.js';
 import type { SessionHolding } from '../../internal/ownership/holding.js';
 import { diagnosticsOf, drainOf, internalsOf } from '../../internal/internals-of.js';
 import type { SessionUse } from '../../internal/sessions/shared-session.js';
@@ -13,7 +13,7 @@ import { CancelWatch } from './cancel-watch.js';
 import type { JobRecord } from '../record/job-record.js';
 import { CANCELLED, endAttempt, lastSuccessBefore, startAttempt, type Result } from '../planning/plan.js';
 import type { JobSettings } from '../job-settings.js';
-import type { Reading, FencedJob } from './fenced-job.js';
+import type { Reading, FencedJob } from './fenced-job-store.js';
 import { handOver } from '../../internal/handover.js';
 
 /** One call of a job's function, from the write that announces it to the write of its result. */

@@ -1,6 +1,6 @@
 import type { SetListener } from '../../internal/ownership/deletion-watch.js';
 import { pause } from '../../internal/retry.js';
-import type { FencedJob } from './fenced-job.js';
+import type { FencedJob } from './fenced-job-store.js';
 
 /** How often an attempt reads the record if the server has refused its watch. */
 const POLL_MS = 5_000;

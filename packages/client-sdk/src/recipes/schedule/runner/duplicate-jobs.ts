@@ -5,7 +5,7 @@
  */
 import { badArguments } from '../../../base/options/validate.js';
 import { onAbort } from '../../../base/signals/on-abort.js';
-import type { Drain } from '../../../engine/work/drain.js';
+import type { Drain } from '../../../engine/work/shutdown-drain.js';
 import { drainOf } from '../../internal/internals-of.js';
 import type { JobSettings } from '../job-settings.js';
 

@@ -4,8 +4,8 @@ import { joinSignals } from '../../../base/signals/join-signals.js';
 import { onAbort } from '../../../base/signals/on-abort.js';
 import type { Client } from '../../../client/api/client.js';
 import type { Session } from '../../../client/api/session.js';
-import { closedError } from '../../../engine/work/drain.js';
-import { enclosingTasks, outsideTasks, type Task } from '../../../engine/work/tasks.js';
+import { closedError } from '../../../engine/work/shutdown-drain.js';
+import { enclosingTasks, outsideTasks, type Task } from '../../../engine/work/async-task-context.js';
 import { Contender, lostError } from '../../lock-queue/contender.js';
 import { diagnosticsOf } from '../../internal/internals-of.js';
 import { pause } from '../../internal/retry.js';
@@ -16,12 +16,12 @@ import { Attempt } from './attempt.js';
 import { RUNNERS_ZNODE } from '../record/job-znodes.js';
 import { paced } from './request-pacing.js';
 import { plan } from '../planning/plan.js';
-import type { Absences } from '../planning/off-period.js';
+import type { Absences } from '../planning/unlisted-periods.js';
 import { noteSession, postponeSkipUntil } from '../planning/reconnect-grace.js';
-import { Registration } from './registration.js';
+import { Registration } from './instance-registration.js';
 import type { JobSettings } from '../job-settings.js';
 import { planMove } from '../planning/rebalance.js';
-import { isSkewed, FencedJob, type Reading } from './fenced-job.js';
+import { isSkewed, FencedJob, type Reading } from './fenced-job-store.js';
 import { watchOrPoll } from './watch-or-poll.js';
 
 /** The delay after an error that only an operator can resolve doubles within these limits. */

@@ -4,11 +4,11 @@ import { json } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
 import { checkServerIdentity, connect, type SecureContext, type TLSSocket } from 'node:tls';
 import { ServerError } from '../../../base/errors/server-error.js';
-import { parseAddress } from '../../../options/members.js';
+import { parseAddress } from '../../../options/parse-member-addresses.js';
 import type { ServerOptions } from '../../../options/resolve-options.js';
 import type { Until } from '../../restore-point.js';
 import type { findSource } from '../find-source.js';
-import type { Source } from '../source.js';
+import type { Source } from '../source-state.js';
 import { sourceCredentialsOf } from './source-credentials.js';
 import { decodeSource } from './source-stream.js';
 

@@ -10,7 +10,7 @@ import type { ServerOptions } from '../../../options/resolve-options.js';
 import type { Until } from '../../restore-point.js';
 import { findSource } from '../find-source.js';
 import { reasonOf } from '../restore-checks.js';
-import type { Source } from '../source.js';
+import type { Source } from '../source-state.js';
 import { sourceCredentialsOf } from './source-credentials.js';
 import { encodeSource } from './source-stream.js';
 

@@ -9,9 +9,9 @@
 import { randomInt } from 'node:crypto';
 import { ZnodeStateMachine } from '@zkl/state-machine';
 import type { ClusterLimits, LevelPlan } from '@zkl/wire';
-import type { MemberAddress } from '../../../options/members.js';
+import type { MemberAddress } from '../../../options/parse-member-addresses.js';
 import { hexOf } from '../../../replica/generate-ids.js';
-import type { Source } from '../source.js';
+import type { Source } from '../source-state.js';
 
 interface Head {
   readonly source: Omit<Source, 'state' | 'members'>;

@@ -1,0 +1,111 @@
+/** Tracks, by async context, in which of the application's functions the calling code runs. */
+import { createContextStorage, type ContextStorage } from '../../base/runtime/async-context.js';
+import { ifPermitted } from '../../base/runtime/try-node-api.js';
+
+/** One run of an application's function. */
+export interface Task {
+  /** The subject of a message, such as "The function of withLock for /a". */
+  readonly name: string;
+  readonly path?: string;
+  /** The task is reported if it still runs `withinMs` after it was asked to stop. */
+  readonly stop?: { subscribe(callback: () => void): () => void; readonly withinMs: number } | undefined;
+  /** Receives that report instead of the logger. */
+  readonly onStuck?: ((error: DOMException) => void) | undefined;
+  /** Its success is recorded, so a shutdown gives it time to finish before it aborts signals. */
+  readonly isJob?: boolean;
+  /** Replaces the text of the report, once the function has returned and the task waits for zkl. */
+  stuckMessage?: string;
+  /** Why the function may have stopped early. If this is set, its return is not a success. */
+  interruption?: { readonly reason: unknown };
+  /** Whether the task holds the lock, or a permit, below this parent znode through this client. */
+  readonly blocks?: (client: object, path: string) => boolean;
+}
+
+/**
+ * What tells the writes of a function from those of other code: see `write-task-attribution.ts`.
+ */
+export interface FunctionRun {
+  /** Its task, and those around it. */
+  readonly tasks: readonly Task[];
+  /** On the clock of `performance.now()`. */
+  readonly startMs: number;
+}
+
+interface Tracking {
+  /** The tasks that enclose the running code, outermost first. Some may have finished. */
+  readonly storage: ContextStorage<readonly Task[]> | undefined;
+  readonly running: WeakSet<Task>;
+  storageUsers: number;
+}
+
+/** The state is global, because a process may load the client in both module formats. */
+const TRACKING = Symbol.for('zkl.tasks');
+const tracking = ((globalThis as { [TRACKING]?: Tracking })[TRACKING] ??= {
+  storage: createContextStorage(),
+  running: new WeakSet(),
+  storageUsers: 0,
+});
+const { storage, running } = tracking;
+
+const NO_TASKS: readonly Task[] = [];
+
+/** False in browsers, where no code is known to run inside a task. */
+export const HAS_ASYNC_CONTEXT: boolean = storage !== undefined;
+
+export function isRunning(task: Task): boolean {
+  return running.has(task);
+}
+
+/** The running tasks that enclose the caller, outermost first. */
+export function enclosingTasks(): readonly Task[] {
+  const tasks = storage?.getStore() ?? NO_TASKS;
+  return tasks.every(isRunning) ? tasks : tasks.filter(isRunning);
+}
+
+/** Tracks async contexts until the returned function is called. */
+export function trackContexts(): () => void {
+  // A storage is enabled by its first use.
+  if (tracking.storageUsers === 0) storage?.run([], () => undefined);
+  tracking.storageUsers += 1;
+  return stopTracking;
+}
+
+function stopTracking(): void {
+  tracking.storageUsers -= 1;
+  // Before Node.js 24, an enabled storage slows down every promise of the process. In Cloudflare
+  // Workers, `disable` throws.
+  if (tracking.storageUsers === 0) ifPermitted(() => storage?.disable());
+}
+
+/** Counts a task as running until the returned function is called. */
+export function beginTask(task: Task): () => void {
+  trackContexts();
+  running.add(task);
+  return () => {
+    running.delete(task);
+    // Timers and promises keep their async context, and with it this task. If the task still led to
+    // its holding, whose timers have the context of the task before, none would ever be freed.
+    Object.assign(task, { stop: undefined, onStuck: undefined, blocks: undefined, interruption: undefined });
+    stopTracking();
+  };
+}
+
+/** Calls `fn` as a part of the task. */
+export function inTask<T>(task: Task, fn: () => T): T {
+  return storage === undefined ? fn() : storage.run(enclosingTasks().concat(task), fn);
+}
+
+/** Starts background work of a recipe, whose end at a shutdown must not interrupt the caller. */
+export function outsideTasks<T>(fn: () => T): T {
+  return storage?.getStore() === undefined ? fn() : storage.run([], fn);
+}
+
+/** Makes the rest of the caller's async function a part of the task, if the runtime can. */
+export function enterTask(task: Task): void {
+  if (running.has(task)) ifPermitted(() => storage?.enterWith([...enclosingTasks(), task]));
+}
+
+/** Notes that the tasks may stop early. The first reason is kept. */
+export function interrupt(tasks: Iterable<Task>, reason: unknown): void {
+  for (const task of tasks) task.interruption ??= { reason };
+}

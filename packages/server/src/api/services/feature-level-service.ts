@@ -1,0 +1,119 @@
+import { create } from '@bufbuild/protobuf';
+import type { ServiceImpl } from '@connectrpc/connect';
+import type { ServerId } from '@zkl/consensus';
+import {
+  GetLevelResponseSchema,
+  GetLimitsResponseSchema,
+  LevelPlan as ProtoPlan,
+  LevelSchema,
+  PlanLevelResponseSchema,
+  SetLimitsResponseSchema,
+  type ClusterService,
+  type Level,
+  type SetLimitsRequest,
+} from '@zkl/protocol';
+import type { ClusterRules } from '@zkl/state-machine';
+import { SESSIONS_LIMIT_MAX, VALUE_BYTES_LIMIT_MAX, type Command, type LevelPlan } from '@zkl/wire';
+import type { MemberLevel } from '../../replica/feature-levels/plan-next-step.js';
+import { badArguments, rejected, type Failure } from '../../base/errors/request-failure.js';
+import type { UnaryRequests } from './unary-requests.js';
+
+/** Dependencies of the calls for the feature level and the cluster limits. */
+export interface LevelServiceDependencies {
+  readonly unary: UnaryRequests;
+  readonly levelMax: number;
+  /** Returns all members, including this server, sorted by id. */
+  readonly members: () => readonly MemberLevel[];
+  readonly leaderId: () => ServerId;
+  readonly risesInMs: () => number | undefined;
+  /** Returns an error message if some member is not configured to handle values of this size. */
+  readonly valueProblem: (valueBytesMax: number) => string | undefined;
+}
+
+type LevelCalls = Pick<ServiceImpl<typeof ClusterService>, 'getLevel' | 'planLevel' | 'getLimits' | 'setLimits'>;
+
+/**
+ * Implements the methods of ClusterService that read and change the feature level and the
+ * cluster-wide limits.
+ */
+export function levelService(dependencies: LevelServiceDependencies): LevelCalls {
+  const { unary } = dependencies;
+  const rules = (): ClusterRules => unary.state.rules;
+  const limits = (): { valueBytesMax: bigint; sessionsMax: bigint } => {
+    const { valueBytesMax, sessionsMax } = rules().limits;
+    return { valueBytesMax: BigInt(valueBytesMax), sessionsMax: BigInt(sessionsMax) };
+  };
+  const level = (): Level => levelToProto(rules(), dependencies);
+  return {
+    getLevel: () => create(GetLevelResponseSchema, { header: unary.header(unary.state.appliedZxid), level: level() }),
+    planLevel: ({ plan }, context) =>
+      unary.write(context, planCommand(plan, rules(), dependencies), undefined, (result, header) =>
+        result.kind === 'rulesSet' ? create(PlanLevelResponseSchema, { header, level: level() }) : undefined,
+      ),
+    getLimits: () =>
+      create(GetLimitsResponseSchema, { header: unary.header(unary.state.appliedZxid), limits: limits() }),
+    setLimits: (request, context) =>
+      unary.write(context, limitsCommand(request, dependencies), undefined, (result, header) =>
+        result.kind === 'rulesSet' ? create(SetLimitsResponseSchema, { header, limits: limits() }) : undefined,
+      ),
+  };
+}
+
+const PLANS: Readonly<Record<LevelPlan, ProtoPlan>> = {
+  wait: ProtoPlan.WAIT,
+  now: ProtoPlan.NOW,
+  hold: ProtoPlan.HOLD,
+};
+
+export function levelToProto({ level, plan }: ClusterRules, dependencies: LevelServiceDependencies): Level {
+  const { levelMax, members, risesInMs, leaderId } = dependencies;
+  const ms = risesInMs();
+  return create(LevelSchema, {
+    level,
+    levelMax,
+    plan: PLANS[plan],
+    members: members().map(({ id, connected, release, levelMax: knows, prepared }) => ({
+      serverId: id,
+      connected,
+      version: release,
+      levelMax: knows,
+      levelPrepared: prepared,
+    })),
+    ...(ms !== undefined && { risesInMs: BigInt(Math.ceil(ms)) }),
+    leaderId: leaderId(),
+  });
+}
+
+function planCommand(
+  wanted: ProtoPlan,
+  { level }: ClusterRules,
+  { members, levelMax }: LevelServiceDependencies,
+): Command | Failure {
+  const plan = (Object.keys(PLANS) as LevelPlan[]).find((one) => PLANS[one] === wanted);
+  if (plan === undefined) return badArguments('plan must be one of WAIT, NOW and HOLD.');
+  const prepared = members().filter((member) => member.prepared > level);
+  if (plan === 'hold' && level < levelMax && prepared.length > 0) {
+    const ids = prepared.map(({ id }) => id).join(', ');
+    const message = `It is too late to hold the cluster at feature level ${level}: server ${ids} has already prepared its data directory for level ${prepared[0]!.prepared}.`;
+    return rejected('BAD_ARGUMENTS', { message });
+  }
+  return { kind: 'planLevel', plan };
+}
+
+function limitsCommand(request: SetLimitsRequest, { valueProblem }: LevelServiceDependencies): Command | Failure {
+  const command = {
+    kind: 'setLimits' as const,
+    valueBytesMax: request.valueBytesMax === undefined ? undefined : Number(request.valueBytesMax),
+    sessionsMax: request.sessionsMax === undefined ? undefined : Number(request.sessionsMax),
+  };
+  const problem =
+    rangeProblem('value_bytes_max', command.valueBytesMax, VALUE_BYTES_LIMIT_MAX) ??
+    rangeProblem('sessions_max', command.sessionsMax, SESSIONS_LIMIT_MAX) ??
+    (command.valueBytesMax === undefined ? undefined : valueProblem(command.valueBytesMax));
+  return problem === undefined ? command : rejected('BAD_ARGUMENTS', { message: problem });
+}
+
+function rangeProblem(name: string, value: number | undefined, max: number): string | undefined {
+  if (value === undefined || (value >= 1 && value <= max)) return undefined;
+  return `${name} = ${value}: must be an integer from 1 to ${max}.`;
+}

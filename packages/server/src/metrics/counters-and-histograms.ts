@@ -1,0 +1,85 @@
+import { Counter, type Registry } from 'prom-client';
+import type { ConnectionRefusal } from '../api/port/shared-port.js';
+import type { Propose } from '../coordination/session/stepwise-session-close.js';
+import { DurationHistogram } from '../base/duration-histogram.js';
+import { OperationCounts } from '../coordination/stream/operation-counts.js';
+
+/**
+ * The counters and histograms that are updated as events happen. All other metrics are computed at
+ * scrape time.
+ */
+export class EventMetrics {
+  readonly operations = new OperationCounts();
+  readonly requests = new DurationHistogram(
+    'zkl_request_duration_seconds',
+    'Duration of unary calls, by method.',
+    'method',
+  );
+  readonly syncs = new DurationHistogram('zkl_log_sync_seconds', 'Time to write a batch to the log and fsync it.');
+  readonly commits = new DurationHistogram(
+    'zkl_commit_seconds',
+    'Commit latency on the leader, from proposing a write until it is on a quorum and applied. Sampled: one write is timed at a time.',
+  );
+  readonly #refused: Record<ConnectionRefusal, number> = {
+    'too-many-connections': 0,
+    'too-many-from-address': 0,
+    'too-many-open-files': 0,
+    'tls-needed': 0,
+    'tls-failed': 0,
+    'unknown-protocol': 0,
+    'sniff-timeout': 0,
+    closing: 0,
+  };
+
+  get histograms(): readonly DurationHistogram[] {
+    return [this.requests, this.operations.durations, this.commits, this.syncs];
+  }
+
+  onRefused(reason: ConnectionRefusal): void {
+    this.#refused[reason] += 1;
+  }
+
+  /**
+   * Wraps `propose` to measure commit latency. Only one write is timed at a time: concurrent writes
+   * are committed in the same blocks, so it is representative.
+   */
+  timingCommits(propose: Propose): Propose {
+    let isTiming = false;
+    const timed = (done: Parameters<Propose>[1]): Parameters<Propose>[1] => {
+      const startedMs = performance.now();
+      isTiming = true;
+      return (reply) => {
+        isTiming = false;
+        if (reply.kind === 'applied') this.commits.observe(performance.now() - startedMs);
+        done(reply);
+      };
+    };
+    return (operation, done) => propose(operation, isTiming ? done : timed(done));
+  }
+
+  addTo(registry: Registry): void {
+    const { operations } = this;
+    const refused = this.#refused;
+    new Counter({
+      name: 'zkl_operations_total',
+      help: 'Completed operations on session streams, by kind and code. An operation that got no response is counted under the code that closed its stream, or CANCELLED if the client disconnected.',
+      labelNames: ['kind', 'code'],
+      registers: [registry],
+      collect() {
+        this.reset();
+        for (const { count, ...labels } of operations.read()) this.inc(labels, count);
+      },
+    });
+    for (const histogram of this.histograms) histogram.addTo(registry);
+    new Counter({
+      name: 'zkl_connections_refused_total',
+      help: `Connections that were closed without being served, by reason: ${Object.keys(refused).join(', ')}.`,
+      labelNames: ['reason'],
+      registers: [registry],
+      collect() {
+        this.reset();
+        for (const [reason, count] of Object.entries(refused)) this.inc({ reason }, count);
+      },
+    });
+  }
+}
