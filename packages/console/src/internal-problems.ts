@@ -9,4 +9,4 @@ export type { ClusterFacts, MemberFacts } from './status/cluster-facts.js';
 export { findProblems, type Problem } from './status/find-problems.js';
 export { notCheckedOf, type NotChecked } from './status/unchecked-problems.js';
 export { observationsOf, serverNotesOf } from './status/diagnostic-notes.js';
-export { indispensableVotersOf, toleratedFailuresOf } from './status/voter-connectivity.js';
+export { indispensableVotersOf, toleratedFailuresOf } from './status/election-failure-tolerance.js';

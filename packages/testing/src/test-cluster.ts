@@ -13,7 +13,7 @@ import { warnOfFakeTimers } from './fake-timers-warning.js';
 import { LoopbackRelays } from './loopback-relays.js';
 import { CLIENTS, MemoryNetwork } from './memory-network.js';
 import { makeTestCertificates, type TestCertificates } from './test-certificates.js';
-import { TestClient } from './session-tracking-client.js';
+import { TestClient } from './fault-injecting-client.js';
 import { TestServer } from './test-server.js';
 import { waitUntil } from './wait-until.js';
 import { checkSetupArguments } from './setup-arguments.js';

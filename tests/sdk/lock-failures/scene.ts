@@ -6,7 +6,7 @@ import { ZklError, type Client, type ClientOptions, type Session } from '@zkl/cl
 import { startTestCluster, type TestCluster } from '@zkl/testing';
 import { afterAll, beforeAll, it, vi } from 'vitest';
 import { abandonHandles } from '../../support/cleanup.js';
-import { onSession } from '../../../packages/testing/src/session-tracking-client.js';
+import { onSession } from '../../../packages/testing/src/fault-injecting-client.js';
 import { resultOf } from '../races/race.js';
 import { Rival, SESSION_TIMEOUT_MS } from '../races/rival.js';
 import { sleep, stopClock } from '../races/stopped-clock.js';

@@ -7,7 +7,7 @@ import { startTestCluster, type TestCluster, type TestClusterOptions } from '@zk
 import { afterAll, beforeAll, it, vi, type TestOptions } from 'vitest';
 import { abandonHandles } from '../../support/cleanup.js';
 import { makeError } from '../../../packages/client-sdk/src/base/api/zkl-error.js';
-import { onSession } from '../../../packages/testing/src/session-tracking-client.js';
+import { onSession } from '../../../packages/testing/src/fault-injecting-client.js';
 import { hashSynchronously, sleep, stopClock, untilIdle } from '../races/stopped-clock.js';
 
 export { withResolvers } from '../../../packages/client-sdk/src/base/promises/with-resolvers.js';

@@ -5,7 +5,7 @@ import { flood } from './flood.js';
 import { idle } from './idle.js';
 import { clusterSizes, cold, grpcReads, loadRows, oneWrite, single, tls } from './load-rows.js';
 import type { RowGroup } from './row-group.js';
-import { memory, restart } from './storage.js';
+import { memory, restart } from './memory-and-restart.js';
 
 type GroupsByName = Readonly<Record<string, readonly RowGroup[]>>;
 

@@ -32,7 +32,7 @@ import { scheduleCommand } from './schedules/schedule-command.js';
 import { schedulesCommands } from './schedules/schedules-commands.js';
 import { connectCommands } from './cluster/connect-command.js';
 import { statusCommand } from './cluster/status-command.js';
-import { subtreeCommands } from './znodes/subtree-commands.js';
+import { subtreeCommands } from './znodes/count-and-quota-commands.js';
 import { transactionCommand } from './znodes/transaction-command.js';
 import { znodeCommands } from './znodes/znode-commands.js';
 import { treeCommand } from './znodes/tree-command.js';

@@ -5,7 +5,7 @@ import { ZXID_ZERO } from '../core/zxid.js';
 import type { LogRead } from '../node/ports.js';
 import { comparableBlock, digest, pattern } from './log-samples.js';
 import { StoreFixture, joinBytes, type LogStoreData } from './log-store-fixture.js';
-import { MisuseRun } from './log-store-misuse.js';
+import { MisuseRun } from './log-store-fuzzer.js';
 import { runRandomOperations } from './log-store-model.js';
 import { memberListTests } from './member-list-suite.js';
 

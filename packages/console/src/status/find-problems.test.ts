@@ -5,7 +5,7 @@ import type { ClusterLevel, ServerStatus } from '@zkl/client-sdk';
 import type { ClusterFacts, MemberFacts } from './cluster-facts.js';
 import { notCheckedOf } from './unchecked-problems.js';
 import { observationsOf } from './diagnostic-notes.js';
-import { indispensableVotersOf, toleratedFailuresOf } from './voter-connectivity.js';
+import { indispensableVotersOf, toleratedFailuresOf } from './election-failure-tolerance.js';
 import { findProblems } from './find-problems.js';
 
 const GIB = 2 ** 30;

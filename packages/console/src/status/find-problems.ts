@@ -12,7 +12,7 @@ import { shellQuote } from '../texts/shell-quote.js';
 import { pageOf, PROBLEMS, type ProblemName, type Severity } from './problem-catalog.js';
 import { dataSizeOf } from './data-size.js';
 import type { ClusterFacts, MemberFacts } from './cluster-facts.js';
-import { disconnectedVotersOf, indispensableVotersOf } from './voter-connectivity.js';
+import { disconnectedVotersOf, indispensableVotersOf } from './election-failure-tolerance.js';
 import { isLeaderUnknown, isServing, majorityOf, memberStateOf, spareVotersOf } from './quorum.js';
 
 type Diagnostics = NonNullable<ServerReport['diagnostics']>;

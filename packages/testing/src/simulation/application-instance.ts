@@ -3,7 +3,7 @@ import { createClient, type Client, type NodeClientOptions } from '@zkl/client-s
 import type { ClientInterceptor } from '@zkl/client-sdk/internal';
 import { TestClusterError } from '../errors.js';
 import type { Party } from '../memory-network.js';
-import { onSession } from '../session-tracking-client.js';
+import { onSession } from '../fault-injecting-client.js';
 import type { TestCluster } from '../test-cluster.js';
 import type { SimulatedProcess } from './public-types.js';
 import { ClientActivity } from './client-activity.js';

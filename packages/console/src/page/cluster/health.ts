@@ -1,6 +1,6 @@
 import type { Note, Overview } from '@zkl/client-sdk/inspect';
 import type { Problem } from '../../status/find-problems.js';
-import { toleratedFailuresOf } from '../../status/voter-connectivity.js';
+import { toleratedFailuresOf } from '../../status/election-failure-tolerance.js';
 import { isServing, majorityOf, memberStateOf, spareVotersOf, type MemberState } from '../../status/quorum.js';
 import { duration, plural } from '../format.js';
 import { votersOf } from './member-summary.js';

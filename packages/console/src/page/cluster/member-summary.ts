@@ -1,6 +1,6 @@
 /** What the cluster page says about one member. */
 import type { MemberOverview, Overview } from '@zkl/client-sdk/inspect';
-import { indispensableVotersOf } from '../../status/voter-connectivity.js';
+import { indispensableVotersOf } from '../../status/election-failure-tolerance.js';
 import { isServing, memberStateOf, spareVotersOf, type MemberState } from '../../status/quorum.js';
 import { bytes, counterOf, epochOf, plural } from '../format.js';
 

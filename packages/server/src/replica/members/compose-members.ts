@@ -8,7 +8,7 @@ import { MemberReports } from './voter-fitness-reports.js';
 import { MemberRequests } from './member-requests.js';
 import { MembersController, type MembersControllerDependencies } from './members-controller.js';
 import { OwnMembership, type AnnouncementMemory } from './own-membership.js';
-import { VoterReadiness } from './voter-readiness.js';
+import { VoterReadiness } from './readiness-and-vote-handover.js';
 
 /** The components that change the member list, and that react to it. */
 export interface MemberComponents {
