@@ -2,8 +2,10 @@ import { MemoryDisk } from '@zkl/log-store';
 import { expect, it } from 'vitest';
 import { runNodeSeed } from './simulation-level.js';
 import { MisdirectedWrite } from './misdirected-write.js';
+import { WEIGHTS_MAX, type NodeFaultWeights } from './settings.js';
 
 const BEFORE = { epoch: 1, counter: 7 };
+const NO_FAULTS = Object.fromEntries(Object.keys(WEIGHTS_MAX).map((kind) => [kind, 0])) as unknown as NodeFaultWeights;
 
 it.each([
   { when: 'only earlier frames have a header', headersAt: [1_024], writes: 1, floor: BEFORE },
@@ -21,7 +23,18 @@ it.each([
 });
 
 it('a cluster keeps every property when a torn write hides a misdirected one', async () => {
-  const { failure, counts } = await runNodeSeed(655);
+  // Large, slow and frequent writes let about one seed in a hundred reach the case.
+  const override = {
+    faults: { ...NO_FAULTS, misdirect: 1 },
+    faultEvery: 100,
+    faultLasts: 150,
+    clients: 4,
+    thinkTime: 10,
+    readShare: 0,
+    valueBytes: 400,
+    disk: { readUnits: 1, writeUnits: 100, spreadUnits: 1, stallRate: 0 },
+  };
+  const { failure, counts } = await runNodeSeed(104, { members: false, override });
   expect(failure).toBeUndefined();
   expect(counts.get('misdirected write hidden'), 'the seed must reach this case').toBe(1);
 });
