@@ -39,7 +39,7 @@ jobs:
       - run: npm run build
       - name: Name the repository, which provenance is checked against
         run: node tools/set-repository.mjs "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY"
-      # npm refuses a prerelease, such as 0.13.0-rc.1, without a dist-tag. Other versions get no
+      # npm refuses a prerelease, such as 0.14.0-rc.1, without a dist-tag. Other versions get no
       # --tag, so that npm still refuses to make an older version the latest.
       - run: npm run publish:all -- --access public $([[ $GITHUB_REF_NAME != *-* ]] || echo --tag next)
 

@@ -1,12 +1,12 @@
 /**
- * Prepares a release: `npm run release -- 0.13.0`. It updates the files, commits and tags. It does
+ * Prepares a release: `npm run release -- 0.14.0`. It updates the files, commits and tags. It does
  * not push or publish, but prints how to.
  */
 import { release } from './release.js';
 
 const [version, ...rest] = process.argv.slice(2);
 if (version === undefined || version.startsWith('-') || rest.length > 0) {
-  console.error('usage: npm run release -- <version>, such as 0.13.0');
+  console.error('usage: npm run release -- <version>, such as 0.14.0');
   process.exit(1);
 }
 try {

@@ -8,7 +8,7 @@ import type { Drain } from '../engine/work/shutdown-drain.js';
 import type { DeferredClose } from './deferred-close.js';
 
 /** The release of this package. A patch release must not change {@link Internals}. */
-export const RELEASE = '0.13';
+export const RELEASE = '0.14';
 
 /**
  * The key of {@link Internals} on a client, a session or a transaction. The symbols are registered,
