@@ -51,10 +51,7 @@ export function composeReplica(context: RunContext): Replica {
     transport,
     incarnations: members.incarnations,
   }));
-  const transport: TcpPeerTransport = createTransport(context, membership, {
-    hooks: dependencies.aroundHandshake?.(hooks) ?? hooks,
-    dataBytesMax,
-  });
+  const transport: TcpPeerTransport = createTransport(context, membership, { hooks, dataBytesMax });
   const node = new ConsensusNode<Result>({
     ...nodeOptionsOf(context),
     voters: membership.initialIds,

@@ -11,7 +11,6 @@ import type { Logger } from '../base/logging/logger.js';
 import type { MemberAddress, Members } from '../options/parse-member-addresses.js';
 import type { ServerOptions } from '../options/resolve-options.js';
 import type { PeerAddress } from '../peer/connection/dial.js';
-import type { HandshakeHooks } from '../peer/connection/handshake.js';
 import { memberLookup } from '../peer/connection/member-lookup.js';
 import type { TcpPeerTransportOptions } from '../peer/transport-options.js';
 import type { SharedPortOptions } from '../api/port/shared-port.js';
@@ -44,8 +43,6 @@ export interface ServerDependencies {
   readonly onAddressWait?: ((stop: (() => Promise<void>) | undefined) => void) | undefined;
   /** Connects to another server. The socket emits `connect` or `error`. Default: TCP. */
   readonly connect?: ((address: MemberAddress) => Socket) | undefined;
-  /** Wraps the checks of the peer handshake, so that the simulator can plant a bug there. */
-  readonly aroundHandshake?: ((hooks: HandshakeHooks) => HandshakeHooks) | undefined;
   /**
    * The highest supported feature level, for imitating another release. Default: this release's.
    */

@@ -130,7 +130,7 @@ export const WORLD_DESCRIPTIONS: BugDescriptions = {
   'extra-permit-unconditional': 'A session takes several permits although another has joined since its count.',
   'token-does-not-grow': 'The session id is used as the fencing token.',
   'partition-released-early': 'A revoked partition is handed over while its handler is still running.',
-  'promises-not-compared': 'Peers do not report the promises that a server has forgotten.',
+  'promises-not-compared': 'A server ignores the reports of promises that it has forgotten.',
   'ids-not-compared': "Peers accept a server that has another cluster's data.",
   'limits-not-compared': 'Peers accept a server that has different limits.',
   'snapshot-without-its-id': 'A server does not record the cluster UUID of a snapshot.',

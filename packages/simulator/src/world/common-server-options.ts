@@ -12,11 +12,16 @@ export function addressOf(machine: number): string {
   return `${hostOf(machine)}:${PORT}`;
 }
 
+/** The ids of a cluster that starts with this many servers. */
+export function idsUpTo(servers: number): ServerId[] {
+  return Array.from({ length: servers }, (_, index) => index + 1);
+}
+
 /** A mistake in the options or the data with which a server is started. */
 export interface Misconfiguration {
   readonly what: string;
-  /** The size of the server's member list; 0 for no list. */
-  readonly members?: number;
+  /** The ids in the server's member list. */
+  readonly members?: readonly ServerId[];
   readonly valueBytesMax?: number;
   /** Whether correcting the mistake requires an empty data directory. */
   readonly isEmptied?: boolean;
@@ -27,16 +32,16 @@ export interface Misconfiguration {
 }
 
 interface SharedOptions {
-  readonly members?: Readonly<Record<string, string>>;
+  readonly members: Readonly<Record<string, string>>;
   readonly limits?: { readonly valueBytesMax: number };
 }
 
 /** The options that must be the same on all servers, unless an operator error changes them. */
 export function sharedOptions(servers: number, operatorError: Misconfiguration | undefined): SharedOptions {
-  const ids = Array.from({ length: operatorError?.members ?? servers }, (_, index) => index + 1);
+  const ids = operatorError?.members ?? idsUpTo(servers);
   const members = Object.fromEntries(ids.map((id) => [id, addressOf(id)]));
   return {
-    ...(ids.length === 0 ? {} : { members }),
+    members,
     ...(operatorError?.valueBytesMax === undefined ? {} : { limits: { valueBytesMax: operatorError.valueBytesMax } }),
   };
 }

@@ -9,7 +9,7 @@ import type { WorldMembers } from './members/world-members.js';
 import type { WorldNetwork } from './network.js';
 import type { WorldServer } from './server.js';
 import type { OperatorError, WorldSettings } from './settings.js';
-import type { Misconfiguration } from './common-server-options.js';
+import { idsUpTo, type Misconfiguration } from './common-server-options.js';
 import type { WorldReleases } from './upgrades.js';
 
 export interface OperatorErrorContext {
@@ -139,11 +139,16 @@ export class OperatorErrors {
         victim.disk.wipe();
         this.#isAlone = true;
         if (this.#context.settings.othersPauseIfAlone) for (const server of this.#present) server.pause();
-        return this.#runWith(victim, { what: operatorError, members: 0, isEmptied: true, servesOthers: true });
+        return this.#runWith(victim, {
+          what: operatorError,
+          members: [victim.id],
+          isEmptied: true,
+          servesOthers: true,
+        });
       case 'otherList':
-        return this.#restartWith(victim, { what: operatorError, members: this.#context.servers.length + 2 });
-      case 'noList':
-        return this.#restartWith(victim, { what: operatorError, members: 0 });
+        return this.#restartWith(victim, { what: operatorError, members: idsUpTo(this.#context.servers.length + 2) });
+      case 'listOfOne':
+        return this.#restartWith(victim, { what: operatorError, members: [victim.id] });
       case 'divergedState':
         return this.#diverge(victim);
       case 'otherLimits':

@@ -285,6 +285,8 @@ export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
   bug('limits-not-compared', 10, ['operator-errors-are-detected'], {
     ...WITH_OPERATOR_ERRORS,
     operatorErrors: ['otherLimits'],
+    // From level 1 on, the limits are replicated.
+    levels: false,
   }),
   bug(
     'snapshot-without-its-id',

@@ -6,7 +6,6 @@ import { decodeCommand } from '@zkl/wire';
 import type { ClientMessage, ServerMessage } from './call-messages.js';
 import type { ChannelHooks } from './channel-hooks.js';
 
-const SILENT_SWITCHES = ['promises-not-compared', 'ids-not-compared', 'limits-not-compared'];
 const STORE_SWITCHES = ['id-told-before-it-is-committed', 'snapshot-without-its-id', 'marks-without-time'];
 
 /**
@@ -51,23 +50,6 @@ function idIn({ blocks }: LogWrite): string | undefined {
     }
   }
   return undefined;
-}
-
-/** Plants the bugs that turn off the checks in the handshake between servers. */
-export function plantInHandshake(bugs: ReadonlySet<string>): Pick<ServerDependencies, 'aroundHandshake' | 'levelMax'> {
-  if (!SILENT_SWITCHES.some((name) => bugs.has(name))) return {};
-  const hidden = { remembered: undefined, history: undefined, parent: undefined, epochs: [], digests: [] };
-  return {
-    levelMax: 0,
-    aroundHandshake: (hooks) => ({
-      localInfo: (to, isQuery) => ({
-        ...hooks.localInfo(to, isQuery),
-        ...hidden,
-        limits: { valueBytesMax: 0, sessionsMax: 0 },
-      }),
-      onPeerInfo: () => undefined,
-    }),
-  };
 }
 
 type Witness = Parameters<NonNullable<ServerDependencies['aroundWitness']>>[0];

@@ -17,7 +17,7 @@ import { checkExit } from './check-server-exit.js';
 import { optionsOf } from './server-options.js';
 import type { Misconfiguration } from './common-server-options.js';
 import { plantInEndpoint } from './planted-endpoint.js';
-import { plantInHandshake, plantInWitness } from './planted-identity.js';
+import { plantInWitness } from './planted-identity.js';
 import type { WorldServerContext } from './server-context.js';
 
 /** One simulated server. Its disk persists, while its process can be killed and restarted. */
@@ -269,7 +269,6 @@ export class WorldServer {
       // See `Machines.onListStored`.
       restartsAsExisting: true,
       levelMax: settings.levels ? this.release : 0,
-      ...plantInHandshake(settings.plantedBugs),
       onCalls: (rpcCalls) => (run.rpcCalls = plantInEndpoint(settings.plantedBugs, rpcCalls)),
       onAdmin: (admin) => (run.admin = admin),
       onDeadlines: (expiresInMs) => (run.expiresInMs = expiresInMs),

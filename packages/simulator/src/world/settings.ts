@@ -55,16 +55,16 @@ export interface WorldFaultWeights {
  *
  * - `oldCopy`, `otherDirectory`: a data directory is replaced by an older copy, or by that of
  *   another cluster.
- * - `otherList`, `noList`, `otherLimits`: a server starts with a wrong member list, without one, or
- *   with other limits.
+ * - `otherList`, `listOfOne`, `otherLimits`: a server starts with a longer member list, with one
+ *   that has only itself, or with other limits.
  * - `divergedState`: a bug or a hardware fault makes one server apply writes differently.
- * - `alone`: a server that lost its disk starts without a member list, and serves its own data.
+ * - `alone`: a server that lost its disk starts as the only member, and serves its own data.
  */
 export type OperatorError =
   | 'oldCopy'
   | 'otherDirectory'
   | 'otherList'
-  | 'noList'
+  | 'listOfOne'
   | 'otherLimits'
   | 'divergedState'
   | 'alone';
@@ -73,7 +73,7 @@ const OPERATOR_ERRORS: readonly OperatorError[] = [
   'oldCopy',
   'otherDirectory',
   'otherList',
-  'noList',
+  'listOfOne',
   'otherLimits',
   'divergedState',
   'alone',

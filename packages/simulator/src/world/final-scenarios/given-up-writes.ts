@@ -110,8 +110,15 @@ function* handOver(scenario: ScenarioContext, slot: number, recipe: string, rece
   start({ program, client, session }, give, path, async () => {
     start(receiver, receive, path, write);
     await program.sleep(random.below(200));
-    givenUp = await writer.giveUp({ wires, sender: program.party, msMax: STALL_MS_MAX });
-    if (random.chance(0.5)) await writer.read();
+    const giveUp = async (): Promise<void> => {
+      givenUp = await writer.giveUp({ wires, sender: program.party, msMax: STALL_MS_MAX });
+    };
+    // If the write is not awaited, it is given up while the handover waits for it.
+    if (random.chance(0.3)) program.act('an unawaited write', giveUp);
+    else {
+      await giveUp();
+      if (random.chance(0.5)) await writer.read();
+    }
     program.log(`hands the ${recipe} on`);
   });
   const isOver = (): boolean => nextZxid !== undefined && program.isIdle && receiver.program.isIdle;
