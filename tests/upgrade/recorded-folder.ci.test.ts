@@ -49,5 +49,6 @@ describe.each(releases)('the data directory of a server of release %s', (release
       return [path, { data, version: stat.version, created: stat.ctimeMs }];
     });
     expect(found).toEqual(new Map(expected));
+    expect(await client.cluster.level()).toMatchObject({ level: machine.rules.level });
   });
 });

@@ -34,7 +34,8 @@ async function contentOf(store: FileLogStore): Promise<unknown[]> {
   const chunks: Buffer[] = [];
   for await (const chunk of snapshot?.chunks ?? []) chunks.push(Buffer.from(chunk));
   await snapshot?.close();
-  return [{ recovered, snapshot: hashOf(Buffer.concat(chunks)) }, ...blocks.map(describeBlock)];
+  const head = { recovered, snapshot: hashOf(Buffer.concat(chunks)), format: store.format, notes: [...store.notes] };
+  return [head, ...blocks.map(describeBlock)];
 }
 
 function describeBlock({ record: _, payload, ...fields }: Block): unknown {

@@ -34,25 +34,22 @@ describe.each(readdirSync(releases))('the test data recorded by release %s', (re
     return machine;
   }
 
-  it('the recording of release 0.1 has a log that still gives the same results, and the same digest after every block', () => {
+  it('has a log that still gives the same results, and the same digest after every block', () => {
     expect(replayed().znodeCount).toBeGreaterThan(20);
   });
 
-  it('the recording of release 0.1 has a snapshot that restores to the same state as its log', async () => {
+  it('has a snapshot that restores to the same state as its log', async () => {
     const machine = new ZnodeStateMachine();
     await machine.restore(stream([snapshot]));
     expect(machine.digest).toBe(log.at(-1)?.digest);
     expect([...machine.sessions()].length).toBeGreaterThan(0);
     expect(machine.clientCount).toBeGreaterThan(1);
   });
-});
 
-describe('a server that must be able to go back to release 0.1', () => {
-  it('the state machine writes byte for byte the snapshot that release 0.1 writes for the same log', () => {
-    const machine = new ZnodeStateMachine();
-    const log = JSON.parse(readFileSync(new URL('0.1/log.json', releases), 'utf8')) as Recorded[];
-    for (const { payload, ...block } of log) machine.apply({ ...block, payload: Buffer.from(payload, 'base64') });
-    const chunks = [...machine.snapshot()].map((chunk) => Buffer.from(chunk));
-    expect(Buffer.concat(chunks).equals(readFileSync(new URL('0.1/snapshot.bin', releases)))).toBe(true);
+  // After a rollback, that release must read the snapshots of this one.
+  it('has a snapshot that this release writes byte for byte for the same log', () => {
+    // Copy the chunks, because each is valid only until the next is requested.
+    const chunks = Array.from(replayed().snapshot(), (chunk) => Buffer.from(chunk));
+    expect(Buffer.concat(chunks).equals(snapshot)).toBe(true);
   });
 });

@@ -1,8 +1,10 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { ByteWriter } from './encoding/byte-writer.js';
+import { asCaller } from './commands/caller-prefix.js';
 import { encodeCommand } from './commands/command-codec.js';
 import { decodeCommand, type DecodedCommand } from './commands/command-decoder.js';
+import { withQuotaMark } from './commands/quota-guard-prefix.js';
 import type { Reply } from './replies/replies.js';
 import { appendReply, decodeReplies } from './replies/reply-codec.js';
 
@@ -11,6 +13,9 @@ const releases = new URL('../testdata/releases/', import.meta.url);
 interface Recorded<T> {
   readonly bytes: string;
   readonly means: T;
+  /** The prefixes of a command. */
+  readonly keepsQuotas?: true;
+  readonly caller?: string;
 }
 
 /** Bytes stand in the files as `{ "base64": "..." }`. */
@@ -26,10 +31,12 @@ describe.each(readdirSync(releases))('what release %s wrote', (release) => {
   it('are commands that say the same, and are written the same', () => {
     const commands = read<DecodedCommand>(release, 'commands.json');
     expect(new Set(commands.map(({ means }) => means.command.kind)).size).toBeGreaterThanOrEqual(12);
-    for (const { bytes, means } of commands) {
+    for (const { bytes, means, keepsQuotas, caller } of commands) {
       const recorded = new Uint8Array(Buffer.from(bytes, 'base64'));
       expect(decodeCommand(recorded)).toMatchObject(means);
-      expect(encodeCommand(means.command, means)).toEqual(recorded);
+      const plain = encodeCommand(means.command, means);
+      const marked = keepsQuotas ? withQuotaMark(plain) : plain;
+      expect(caller === undefined ? marked : asCaller(Buffer.from(caller), marked)).toEqual(recorded);
     }
   });
 

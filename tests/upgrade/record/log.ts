@@ -14,7 +14,7 @@ const SEGMENT_BYTES = 4_096;
 
 /**
  * Records a server's data directory for the scripted writes. It has truncated uncommitted blocks,
- * one snapshot at the end of the first epoch, and a later one.
+ * the story's snapshots, and the format of its feature level.
  */
 export async function recordLog(folder: string, story: Story): Promise<void> {
   const data = join(folder, 'data');
@@ -29,12 +29,11 @@ export async function recordLog(folder: string, story: Story): Promise<void> {
   });
   await store.open();
   const machine = new ZnodeStateMachine();
-  const blocks = story.blocks.map(({ block }) => block);
-  const snapshotsAfter = [blocks.findLastIndex(({ epoch }) => epoch === 1), Math.floor(blocks.length * 0.8)];
   let epoch = 0;
-  for (const [at, block] of blocks.entries()) {
+  for (const [at, traced] of story.blocks.entries()) {
+    const { block } = traced;
     if (block.epoch !== epoch) {
-      const before = blocks[at - 1];
+      const before = story.blocks[at - 1]?.block;
       if (before !== undefined) {
         const lost: Block = { ...before, firstCounter: before.firstCounter + before.count, ...linkTo(before) };
         await store.write({ blocks: [{ ...lost, record: undefined }] });
@@ -43,9 +42,14 @@ export async function recordLog(folder: string, story: Story): Promise<void> {
       epoch = block.epoch;
       await store.write({ blocks: [], hardState: { acceptedEpoch: epoch, currentEpoch: epoch } });
     }
-    await store.write({ blocks: [block] });
     machine.apply(block);
-    if (snapshotsAfter.includes(at)) await store.saveSnapshot(endOf(block), machine.snapshot());
+    const { level, historyId } = machine.rules;
+    // A server prepares its directory for a level before the log raises it.
+    await store.raiseFormat(level + 1);
+    await store.write({ blocks: [block] });
+    if (historyId !== undefined && !store.notes.has('history'))
+      await store.note({ history: Buffer.from(historyId).toString('hex') });
+    if (story.snapshotsAfter.has(traced)) await store.saveSnapshot(endOf(block), machine.snapshot());
   }
   await store.close();
   // Inside a repository, a new data directory hides itself from git.
@@ -75,7 +79,8 @@ async function describe(folder: string, data: string): Promise<void> {
     ...fields,
     sha256: createHash('sha256').update(payload).digest('hex'),
   }));
+  const head = { recovered, snapshot: hash.digest('hex'), format: store.format, notes: [...store.notes] };
   await store.close();
   rmSync(dirname(copy), { recursive: true, force: true });
-  writeList(join(folder, 'content.json'), [{ recovered, snapshot: hash.digest('hex') }, ...blocks]);
+  writeList(join(folder, 'content.json'), [head, ...blocks]);
 }

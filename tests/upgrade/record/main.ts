@@ -3,11 +3,13 @@
  * read.
  */
 import { join, relative } from 'node:path';
+import { writeAtLaterLevels } from './later-levels.js';
+import { writeAtLevel0 } from './level-0.js';
 import { recordLog } from './log.js';
 import { recordPeer } from './peer.js';
 import { recordingOf, removeIfUnchanged } from './recordings.js';
 import { recordState } from './state.js';
-import { buildStory } from './story.js';
+import { Story } from './story.js';
 import { recordWire } from './wire.js';
 
 const [packages = '', name = ''] = process.argv.slice(2);
@@ -19,7 +21,9 @@ async function record(packageFolder: string, write: (directory: string) => void 
   process.stdout.write(`${packageFolder}: the recording of ${name} is ${relative('.', recordingOf(releases, name))}\n`);
 }
 
-const story = buildStory();
+const story = new Story();
+writeAtLevel0(story);
+writeAtLaterLevels(story);
 await record('wire', recordWire);
 await record('state-machine', (directory) => recordState(directory, story));
 await record('log-store', (directory) => recordLog(directory, story));

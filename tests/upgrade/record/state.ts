@@ -21,6 +21,6 @@ export function recordState(folder: string, story: Story): void {
   });
   writeList(join(folder, 'log.json'), blocks);
   // Copy the chunks, because each is valid only until the next is requested.
-  const chunks = [...story.machine.snapshot()].map((chunk) => Buffer.from(chunk));
+  const chunks = Array.from(story.machine.snapshot(), (chunk) => Buffer.from(chunk));
   writeFileSync(join(folder, 'snapshot.bin'), Buffer.concat(chunks));
 }

@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import {
   appendReply,
+  asCaller,
   ByteWriter,
   decodeCommand,
   decodeReplies,
@@ -9,12 +10,15 @@ import {
   type Reply,
   type Stat,
 } from '@zkl/wire';
+import { withQuotaMark } from '@zkl/wire/internal';
 import fc from 'fast-check';
-import { command, result } from '../../../packages/wire/src/testing/arbitraries.js';
+import { command, guard, guardedCommand, result, ruleCommand } from '../../../packages/wire/src/testing/arbitraries.js';
 import { base64, writeList } from './text.js';
 
 const SEED = 1;
 const SAMPLES = 120;
+/** The samples of the commands that have few shapes. */
+const FEW = { seed: SEED, numRuns: 20 };
 
 const zxid = { epoch: 7, counter: 0xffff_ffff };
 const stat: Stat = {
@@ -76,16 +80,36 @@ const replies: readonly Reply[] = [
   }),
 ];
 
+/** An encoded command with its decoded value, which leaves the prefixes out. */
+function entryOf(plain: Uint8Array, prefixes: { readonly keepsQuotas?: true; readonly caller?: string } = {}): object {
+  const marked = prefixes.keepsQuotas ? withQuotaMark(plain) : plain;
+  const bytes = prefixes.caller === undefined ? marked : asCaller(Buffer.from(prefixes.caller), marked);
+  return { bytes: base64(bytes), means: decodeCommand(bytes), ...prefixes };
+}
+
+function sampleCommands(): object[] {
+  const writeId = { clientId: 'client-ä', requestId: 2 ** 40, answeredThrough: 3 };
+  const session = { epoch: 1, counter: 2 };
+  const tags = [{}, { writeId }, { writeId, ordered: true }, { session, writeId }];
+  const deletion = encodeCommand({ kind: 'delete', path: '/a', expectedVersion: -1 }, { writeId });
+  return [
+    ...fc
+      .sample(command, { seed: SEED, numRuns: SAMPLES })
+      .map((one, at) => entryOf(encodeCommand(one, one.kind === 'sessionClose' ? tags[3] : tags[at % tags.length]))),
+    ...fc.sample(ruleCommand, FEW).map((one) => entryOf(encodeCommand(one))),
+    ...fc
+      .sample(fc.tuple(guardedCommand, guard), FEW)
+      .map(([one, own]) => entryOf(encodeCommand(one, { session, guard: own }))),
+    entryOf(encodeCommand({ kind: 'sessionAttach' }, { session })),
+    entryOf(deletion, { caller: 'alice' }),
+    entryOf(deletion, { keepsQuotas: true }),
+    entryOf(deletion, { caller: '', keepsQuotas: true }),
+  ];
+}
+
 /** Records encoded commands and replies, each with its decoded value. */
 export function recordWire(folder: string): void {
-  const writeId = { clientId: 'client-ä', requestId: 2 ** 40, answeredThrough: 3 };
-  const tags = [{}, { writeId }, { writeId, ordered: true }, { session: { epoch: 1, counter: 2 }, writeId }];
-  const commands = fc.sample(command, { seed: SEED, numRuns: SAMPLES }).map((one, at) => {
-    const beside = one.kind === 'sessionClose' ? tags[3] : tags[at % tags.length];
-    const bytes = encodeCommand(one, beside);
-    return { bytes: base64(bytes), means: decodeCommand(bytes) };
-  });
-  writeList(join(folder, 'commands.json'), commands);
+  writeList(join(folder, 'commands.json'), sampleCommands());
   const answers = [...replies, ...fc.sample(result, { seed: SEED, numRuns: SAMPLES })];
   const entries = answers.map((reply) => {
     const writer = new ByteWriter();

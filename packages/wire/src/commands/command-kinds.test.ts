@@ -4,7 +4,7 @@ import { CommandReader } from './command-reader.js';
 import { LEVEL_MAX } from './feature-levels.js';
 
 /** The highest feature level that a released server supports. */
-const RELEASED_LEVEL_MAX = 7;
+const RELEASED_LEVEL_MAX = 8;
 
 /** The kinds that released servers know, with their levels. Extend it only at a release. */
 const RELEASED: Partial<Record<KindName, number>> = {
@@ -36,6 +36,8 @@ const RELEASED: Partial<Record<KindName, number>> = {
   as: 2,
   sessionAttach: 4,
   sessionsCheckpoint: 5,
+  putWithTtl: 8,
+  keepsQuotas: 8,
 };
 
 const released = Object.entries(COMMAND_KINDS).filter(([name]) => name in RELEASED);
@@ -56,11 +58,16 @@ it.each([
   [{}, 0],
   [{ callerLength: 0 }, 2],
   [{ callerLength: 0, isGuarded: true }, 4],
-  [{ callerLength: 0, advancesSequence: true }, 5],
-])('applies each released kind with %o from the same feature level as release 0.4', (fields, levelMin) => {
-  const levels: Record<number, number> = { 12: 4, 13: 4, 14: 4, 15: 5, 27: 2, 29: 5 };
+  [{ callerLength: 0, keepsQuotas: true }, 8],
+])('applies each released kind with %o from the same feature level as released servers', (fields, levelMin) => {
+  const levels: Record<number, number> = { 12: 4, 13: 4, 14: 4, 15: 5, 27: 2, 28: 8, 29: 5, 30: 8 };
   for (const [, { number: kind }] of released) {
     const reader = Object.assign(new CommandReader(), { kind, callerLength: -1 }, fields);
     expect(levelToApply(reader), `kind ${kind}`).toBe(Math.max(levelMin, levels[kind] ?? 0));
   }
+});
+
+it.each([-1, 0])('applies a transaction that advances a sequence from level 5 (callerLength %i)', (callerLength) => {
+  const fields = { kind: COMMAND_KINDS.transaction.number, callerLength, advancesSequence: true };
+  expect(levelToApply(Object.assign(new CommandReader(), fields))).toBe(5);
 });
