@@ -29,14 +29,14 @@ function stepsOf(objects: Manifest[]): string[] {
     .map(({ metadata }) => metadata!.name!.replace('zkl-', ''));
 }
 
-/** Renders the chart as the release workflow publishes it for 0.12.0. */
-async function renderPublished(values: object, appVersion = '0.12.0'): Promise<Manifest[]> {
+/** Renders the chart as the release workflow publishes it for 0.15.0. */
+async function renderPublished(values: object, appVersion = '0.15.0'): Promise<Manifest[]> {
   await using cleanup = new Cleanup();
   const cwd = await temporaryDirectory(cleanup);
   cpSync(CHART, join(cwd, 'zkl'), { recursive: true });
-  appendFileSync(join(cwd, 'zkl/Chart.yaml'), "annotations: { image: 'ghcr.io/a/zkl:0.12.0' }\n");
-  await run(['helm', 'package', 'zkl', '--version', '0.12.0', '--app-version', appVersion], { cwd });
-  return parseManifests(await helm(['template', 'zkl', join(cwd, 'zkl-0.12.0.tgz')], values));
+  appendFileSync(join(cwd, 'zkl/Chart.yaml'), "annotations: { image: 'ghcr.io/a/zkl:0.15.0' }\n");
+  await run(['helm', 'package', 'zkl', '--version', '0.15.0', '--app-version', appVersion], { cwd });
+  return parseManifests(await helm(['template', 'zkl', join(cwd, 'zkl-0.15.0.tgz')], values));
 }
 
 describe.skipIf(!hasHelm())("the chart's optional values (needs helm)", () => {
@@ -136,24 +136,24 @@ describe.skipIf(!hasHelm())("the chart's optional values (needs helm)", () => {
 
   it('ignore a global.imageRegistry that is no string', async () => {
     const objects = await renderPublished({ global: { imageRegistry: { url: 'mirror.example' } } });
-    expect(imagesOf(objects)).toEqual(new Set(['ghcr.io/a/zkl:0.12.0']));
+    expect(imagesOf(objects)).toEqual(new Set(['ghcr.io/a/zkl:0.15.0']));
   });
 
   it.each([
-    ['main-1a2b3c', 'zkl:0.12.0'],
-    ['0.12.0', `zkl:1.0.${'9'.repeat(20)}`],
+    ['main-1a2b3c', 'zkl:0.15.0'],
+    ['0.15.0', `zkl:1.0.${'9'.repeat(20)}`],
   ])('render with the appVersion %s and the image %s, which cannot be compared', async (appVersion, image) => {
     expect(imagesOf(await renderPublished({ image }, appVersion))).toEqual(new Set([image]));
   });
 
   it.each([
-    [{}, 'mirror.example/a/zkl:0.12.0', 'mirror.example/rclone/rclone'],
-    [{ backup: { remote: ':s3:a', rcloneImage: 'team/rclone:1' } }, 'mirror.example/a/zkl:0.12.0', 'team/rclone'],
+    [{}, 'mirror.example/a/zkl:0.15.0', 'mirror.example/rclone/rclone'],
+    [{ backup: { remote: ':s3:a', rcloneImage: 'team/rclone:1' } }, 'mirror.example/a/zkl:0.15.0', 'team/rclone'],
     // These run with 0.10, which ignores the registry, so the mirror may not have their images.
     [{ image: 'team/zkl:1' }, 'team/zkl:1', 'docker.io/rclone/rclone'],
     [{ image: 'mirror.example/zkl:1' }, 'mirror.example/zkl:1', 'docker.io/rclone/rclone'],
-    // After `--reuse-values` from 0.10, an image that the user has pinned looks like the default.
-    [{ image: 'ghcr.io/a/zkl:0.10.0', initialMembers: null }, 'ghcr.io/a/zkl:0.10.0', 'docker.io/rclone/rclone'],
+    // An image that the user has pinned may look like the default.
+    [{ image: 'ghcr.io/a/zkl:0.14.0', initialMembers: null }, 'ghcr.io/a/zkl:0.14.0', 'docker.io/rclone/rclone'],
   ])('with global.imageRegistry and %j, pull %s and %s', async (values, image, rclone) => {
     const common = { global: { imageRegistry: 'mirror.example' }, backup: { remote: ':s3:a' } };
     const images = imagesOf(await renderPublished({ ...common, ...values }));

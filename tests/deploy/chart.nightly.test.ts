@@ -68,6 +68,8 @@ describe.skipIf(!hasHelm())('the chart (needs helm)', () => {
     [{ policy: { callers: { a: { subjet: 'b' } } } }, 'subjet'],
     [{ networkPolicy: { clients: [{ podSelector: { matchLabel: {} } }] } }, 'matchLabel'],
     [{ image: '' }, 'Set image'],
+    [{ image: 'registry.example:5000/zkl:0.13.0' }, 'Change image, or set bootstrap: false'],
+    [{ image: 'zkl:v0.13.2@sha256:0' }, 'image is of 0.13.2'],
     [{ name: 'a.b' }, 'Set name'],
     [{ env: { ZKL_TLS_MODE: 'off' } }, 'Remove env.ZKL_TLS_MODE'],
     [{ env: { ZKL_INITIAL_CLUSTER_STATE: 'auto' } }, 'Set bootstrap'],
@@ -87,6 +89,14 @@ describe.skipIf(!hasHelm())('the chart (needs helm)', () => {
     [{ kustomize: true }, 'kustomize'],
   ])('refuses %j', async (values, message) => {
     await expect(render(values)).rejects.toThrow(message);
+  });
+
+  it.each([
+    { image: 'zkl:0.13.0', bootstrap: false },
+    { image: 'zkl:0.13.0', restore: { from: 'volume', setAside: 'a' } },
+    { image: 'zkl:0.14.0' },
+  ])('accepts %j, whose startup probe can succeed', async (values) => {
+    expect(JSON.stringify(await render(values))).toContain(values.image);
   });
 
   it('restricts every pod, and can leave the user id to OpenShift', async () => {

@@ -11,6 +11,12 @@
 {{- if hasKey .Values.env "ZKL_INITIAL_CLUSTER_STATE" }}
 {{- fail "Set bootstrap instead of env.ZKL_INITIAL_CLUSTER_STATE." }}
 {{- end }}
+{{- /* An older image lacks the startup probe's command, so its pods would never become ready. */}}
+{{- with include "zkl.releaseOf" (include "zkl.image" .) }}
+{{- if and (semverCompare "<0.14.0" .) (include "zkl.mayBootstrap" $) }}
+{{- fail (printf "The startup probe needs zkl 0.14 or later, but image is of %s. Change image, or set bootstrap: false to run that release in an existing cluster." .) }}
+{{- end }}
+{{- end }}
 {{- if and .Values.existingSecret .Values.policy }}
 {{- fail "The chart never writes to existingSecret. Move policy to that Secret's policy.yaml." }}
 {{- end }}
