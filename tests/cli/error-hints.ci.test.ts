@@ -12,12 +12,14 @@ afterAll(() => cleanup[Symbol.asyncDispose]());
 const stderrOf = async (...words: string[]): Promise<string> => (await site.run(words)).stderr;
 
 test('only `create` and `set` advise creating a missing znode', async () => {
-  for (const command of ['rm', 'get', 'ls', 'tree', 'count', 'export']) {
+  for (const command of ['get', 'ls', 'tree', 'count', 'export']) {
     expect(await stderrOf(command, '/typo')).toMatch(
       /no znode \/typo\.?\n(.*effect.*\n)?.*Check the path with `ls`\.\n$/,
     );
     expect(await stderrOf(command, '/ty*')).toContain('no wildcards');
   }
+  expect(await stderrOf('rm', '/typo')).toMatch(/Check the path with `ls`\. `rm -f` accepts a missing znode\.\n$/);
+  expect(await stderrOf('rm', '/ty*')).toContain('no wildcards');
   expect(await stderrOf('rm', '/typo', '/other')).not.toMatch(/create/i);
   expect((await site.run(['get', '/typo', '--json'])).stdout).not.toMatch(/create/i);
   for (const command of ['create', 'set']) expect(await stderrOf(command, '/typo/a', '1')).toContain('`create -p`');

@@ -82,6 +82,17 @@ describe('a script', () => {
     },
   );
 
+  test.each([
+    ['create /original', '`create --if-absent`'],
+    ['rm /typo', '`rm -f`'],
+    ['delete -R /typo', '`rm -f`'],
+  ])('that stops at `%s` names %s', async (line, step) => {
+    await client.put('/original', 'kept');
+    const { stderr } = await script(line);
+    expect(stderr).toContain(step);
+    expect(stderr).toContain('stopped at line 1');
+  });
+
   test("does not give a program's option to zkl", async () => {
     expect((await script('lock /l node -v --shared')).stderr).toContain('no -- comes before it');
   });

@@ -224,7 +224,11 @@ function hintOf(error: ZklError, isLocal: boolean, command: string): string | un
     return '`schedules` lists the jobs, and `schedules NAME` the instances of one.';
   if ((command === 'schedules retry' || command === 'schedules cancel') && error.code === 'BAD_ARGUMENTS')
     return '`schedules NAME` shows the runs of the job, and their outcomes.';
+  if (error.code === 'NODE_EXISTS' && command === 'create')
+    return 'Update the znode with `set`, or choose another path. `create --if-absent` accepts an existing znode.';
   if (error.code === 'NO_NODE') {
+    if (command === 'rm' || command === 'delete')
+      return `${missingZnodeHint(error.path)} \`rm -f\` accepts a missing znode.`;
     const isCreatable = command === 'create' || command === 'set';
     return `${missingZnodeHint(error.path)}${isCreatable ? ' `create -p` and `put` create a znode with its missing parents.' : ''}`;
   }
