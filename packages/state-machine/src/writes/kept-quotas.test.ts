@@ -80,6 +80,12 @@ describe('a marked delete', () => {
 });
 
 describe('a marked setQuota', () => {
+  it('limits a persistent znode', () => {
+    const { feeder, marked } = withQuota();
+    expect(codeOf(marked({ ...limit('/a/b'), quota: { countHard: 1 } }))).toBe('quotaSet');
+    expect(codeOf(feeder.apply(create('/a/b/x')))).toBe('QUOTA_EXCEEDED');
+  });
+
   it.each([true, false])('keeps an emptied container from a reap that was already proposed: %s', (keepsQuotas) => {
     const { feeder, marked } = withQuota();
     feeder.make('/c', 'container');

@@ -1,7 +1,7 @@
 import type { PutCommand } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
 import { bytesOf, Feeder } from '../testing/block-feeder.js';
-import { codeOf, set } from '../testing/shorthands.js';
+import { codeOf, digestAfter, set } from '../testing/shorthands.js';
 
 const put = (ttlMs?: number): PutCommand => ({ kind: 'put', path: '/a', data: bytesOf('new'), ttlMs });
 
@@ -31,6 +31,16 @@ it.each([
 
 it('a put with a TTL changes nothing below feature level 8', () => {
   expect(codeOf(withZnode('ttl', 7).apply(put(1_000)))).toBe('MARSHALLING_ERROR');
+});
+
+it.each([
+  [set('/a', 9), 'BAD_VERSION'],
+  [set('/missing'), 'NO_NODE'],
+])('a refused set changes nothing: %#', async (command, code) => {
+  const feeder = withZnode('persistent', 8);
+  const unchanged = await digestAfter(feeder, 1);
+  expect(codeOf(feeder.apply(command))).toBe(code);
+  expect(feeder.machine.digest).toBe(unchanged);
 });
 
 describe.each(['ephemeral', 'ttl'] as const)('a znode of the mode %s', (mode) => {

@@ -53,6 +53,11 @@ it.each<[Command, 'write' | 'admin' | undefined, boolean]>([
   expect(reader).toMatchObject({ keepsQuotas: expected, callerLength: right === undefined ? -1 : 0 });
 });
 
+it.each([DELETE, SET_QUOTA])('$kind is not marked under a policy that is not enforced', (command) => {
+  const client = { ...CLIENT, permit: permitFor('/q', 'write', false).permit };
+  expect(isMarked(admitWrite(rulesOf(LEVEL_OF_KEPT_QUOTAS), encodeCommand(command), client) as Uint8Array)).toBe(false);
+});
+
 it('a delete is refused for a quota that is committed after its admission', async () => {
   const server = new TestCoordination().become('leading');
   raise(server, LEVEL_OF_KEPT_QUOTAS);

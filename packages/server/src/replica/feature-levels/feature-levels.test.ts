@@ -18,15 +18,17 @@ it.each([
   { bootstrapLevel: 5, level: 5, atOnce: [] },
   { bootstrapLevel: 4, level: 3, atOnce: [] },
   { bootstrapLevel: 0, level: 1, atOnce: [] },
-])('needs one rollback window beyond level $bootstrapLevel, from $level', async ({ bootstrapLevel, level, atOnce }) => {
+  { bootstrapLevel: 0, level: 0, atOnce: [] },
+  { bootstrapLevel: undefined, level: 0, atOnce: [] },
+  // The data directory is prepared, so the way back is closed.
+  { bootstrapLevel: 3, level: 3, format: 6, atOnce: [5] },
+])('needs one rollback window beyond level $bootstrapLevel, from $level', async (row) => {
+  const { bootstrapLevel, level, format = 1, atOnce } = row;
+  const historyId = bootstrapLevel === undefined ? new Uint8Array(16) : newClusterUuid(bootstrapLevel);
   vi.useFakeTimers();
   const { rules, firstLimits } = new ZnodeStateMachine();
-  const state = {
-    rules: { ...rules, level, historyId: newClusterUuid(bootstrapLevel) },
-    firstLimits,
-    recall: () => undefined,
-  };
-  const store = { format: 1, raiseFormat: async (format: number) => void (store.format = format) };
+  const state = { rules: { ...rules, level, historyId }, firstLimits, recall: () => undefined };
+  const store = { format, raiseFormat: async (next: number) => void (store.format = next) };
   const raised: number[] = [];
   const levels = new FeatureLevels({
     membership: { selfId: 1, peers: [] },

@@ -377,3 +377,9 @@ it('checks a member list conflict only until it is stopped', async () => {
 it('a server without initialClusterState existing reports that it may bootstrap', () => {
   expect(identityOf().identity.localInfo(1, false).mayBootstrap).toBe(true);
 });
+
+it("a server without a cluster UUID takes that of a snapshot's sender, and keeps it", async () => {
+  const { identity, logStore } = identityOf();
+  for (const history of [undefined, 'ab'.repeat(16), 'cd'.repeat(16)]) await identity.beforeSnapshot(info({ history }));
+  expect(logStore.notes.get('history')).toBe('ab'.repeat(16));
+});

@@ -12,8 +12,8 @@ const GROWN = {
 };
 
 /** The only initial member, whose log lists a second one. */
-function firstServer(initialClusterState: 'auto' | 'existing') {
-  const options = resolveOptions({ host: 'localhost', peerSecret: '0123456789abcdef', initialClusterState });
+function firstServer(initialClusterState: 'auto' | 'existing', secret: object = { peerSecret: '0123456789abcdef' }) {
+  const options = resolveOptions({ host: 'localhost', ...secret, initialClusterState });
   const node = { status: { members: GROWN }, onStatus: vi.fn() };
   const membership = new Membership(1, options.members);
   return { options, membership, node, transport: { on: vi.fn() }, logger: silentLogger } as unknown as ReplicaCore;
@@ -24,6 +24,10 @@ it('the first server of a grown cluster starts only with "existing"', () => {
   const existing = firstServer('existing');
   recallMembers(existing);
   expect(existing.membership.ids).toEqual([1, 2]);
+});
+
+it('the first server of a grown cluster does not start without the peer secret', () => {
+  expect(() => recallMembers(firstServer('existing', {}))).toThrow("needs the cluster's peer secret");
 });
 
 it.each([
