@@ -45,7 +45,7 @@ function listed(output: string): string[] {
   return ['--at', at!, '--by', client!];
 }
 
-test('--by takes back a mistake behind a busy counter, and can be repeated', async () => {
+test('--by takes back a mistake behind a busy counter, and can be repeated', { tags: 'slow' }, async () => {
   const { root, beat, expectReverted } = await mistake(200);
   const words = listed((await site.run(['undo', root, '--dry-run'])).stderr);
   expect(listed((await site.run(['history', root, '-R', '--limit', '3'])).stderr)).toEqual(words);
@@ -172,32 +172,36 @@ test('a wrong --by is refused, and nothing is changed', async () => {
   expect(await site.dump(root)).toEqual(before);
 });
 
-test('a copy of a data directory has the same authors, and serves --by while no change is missing', async () => {
-  const { root, expectReverted } = await mistake();
-  const words = listed((await site.run(['history', root, '-R'])).stderr);
-  const copy = async (name: string): Promise<string[]> => {
-    await cp(dataFolder, join(site.directory, name), { recursive: true, filter: (path) => !path.includes('lock') });
-    return ['--from', join(site.directory, name)];
-  };
-  const early = await copy('early');
-  for (const _ of [1, 2]) {
-    const evicting = site.client.transaction();
-    for (let count = 0; count <= HISTORY_CHANGES; count++) evicting.set('/', null);
-    await evicting.commit();
-  }
-  const late = await copy('late');
-  expect(listed((await site.run(['history', root, '-R', ...late])).stderr)).toEqual(words);
-  expect((await site.run(['history', root, '-R', ...late, '--json'])).lines()).toContainEqual(
-    expect.objectContaining({ change: 'deleted', author: words[3] }),
-  );
-  for (const from of [[], early])
-    expect(await site.run(['undo', root, ...words, ...from])).toMatchObject({
-      code: 1,
-      stderr: containing('HISTORY_GONE'),
-    });
-  expect((await site.run(['undo', root, ...words, ...late], { ask: () => Promise.resolve('y') })).code).toBe(0);
-  await expectReverted();
-});
+test(
+  'a copy of a data directory has the same authors, and serves --by while no change is missing',
+  { tags: ['slow', 'posix'] },
+  async () => {
+    const { root, expectReverted } = await mistake();
+    const words = listed((await site.run(['history', root, '-R'])).stderr);
+    const copy = async (name: string): Promise<string[]> => {
+      await cp(dataFolder, join(site.directory, name), { recursive: true, filter: (path) => !path.includes('lock') });
+      return ['--from', join(site.directory, name)];
+    };
+    const early = await copy('early');
+    for (const _ of [1, 2]) {
+      const evicting = site.client.transaction();
+      for (let count = 0; count <= HISTORY_CHANGES; count++) evicting.set('/', null);
+      await evicting.commit();
+    }
+    const late = await copy('late');
+    expect(listed((await site.run(['history', root, '-R', ...late])).stderr)).toEqual(words);
+    expect((await site.run(['history', root, '-R', ...late, '--json'])).lines()).toContainEqual(
+      expect.objectContaining({ change: 'deleted', author: words[3] }),
+    );
+    for (const from of [[], early])
+      expect(await site.run(['undo', root, ...words, ...from])).toMatchObject({
+        code: 1,
+        stderr: containing('HISTORY_GONE'),
+      });
+    expect((await site.run(['undo', root, ...words, ...late], { ask: () => Promise.resolve('y') })).code).toBe(0);
+    await expectReverted();
+  },
+);
 
 test('a deleted key that a service has created again is a conflict, unless that write is chosen too', async () => {
   for (const isChosen of [false, true]) {

@@ -1,0 +1,171 @@
+/** Exit code 0 promises that all is well. In each test here, something is not. */
+import { execFileSync } from 'node:child_process';
+import { readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { PassThrough } from 'node:stream';
+import { text } from 'node:stream/consumers';
+import { Schedules } from '@zkl/client-sdk';
+import { afterAll, afterEach, describe, expect, test } from 'vitest';
+import { type Environment, main } from '../../packages/cli/src/main.js';
+import { Cleanup } from '../support/cleanup.js';
+import { storeJob } from '../support/stored-job.js';
+import { zkl } from './run-zkl.js';
+import { numbered, startSite } from './transfer/transfer-site.js';
+
+const cleanup = new Cleanup();
+const site = await startSite(cleanup);
+const { client } = site;
+afterAll(() => cleanup[Symbol.asyncDispose]());
+afterEach(() => void (process.exitCode = undefined));
+
+const failure = (code: number, message: string) => ({ code, stderr: expect.stringContaining(message) as string });
+
+test('`status --check` fails for a problem, unless it is ignored', async () => {
+  await using own = new Cleanup();
+  const { client, run } = await startSite(own);
+  await client.put('/full/a', '');
+  await client.setQuota('/full', { countHard: 2 });
+  // The machine of a test can have problems of its own, such as a full disk.
+  const check = async (...ignored: string[]) => {
+    const { code, lines } = await run([
+      'status',
+      '--check',
+      '--json',
+      ...ignored.flatMap((name) => ['--ignore', name]),
+    ]);
+    return { code, names: (lines().at(-1)!['problems'] as { name: string }[]).map(({ name }) => name) };
+  };
+  const { names } = await check();
+  expect(await check(...names.filter((name) => name !== 'ZklQuotaFull'))).toEqual({ code: 1, names: ['ZklQuotaFull'] });
+  expect(await check(...names)).toEqual({ code: 0, names: [] });
+});
+
+describe('`schedules --check`', () => {
+  const failed = { scheduledAt: 60_000, attempts: 1, outcome: 'failed', error: 'no' };
+
+  test.for([
+    ['a failed run', [failed], 1],
+    ['a cancelled run', [{ ...failed, isCancelled: true }], 0],
+    ['a cancelled run after a failed one', [failed, { ...failed, scheduledAt: 120_000, isCancelled: true }], 1],
+  ] as const)('after %s of one job', async ([, runs, code]) => {
+    const path = await site.tree({});
+    for (const [name, fields] of Object.entries({ a: {}, b: { runs } })) {
+      await storeJob(client, `${path}/${name}`, fields);
+      // A paused job needs no instance.
+      await new Schedules(client, path).pause(name);
+    }
+    for (const name of [[], ['b']])
+      expect((await site.run(['schedules', ...name, '--check', '--path', path])).code).toBe(code);
+  });
+
+  test('fails without a job', async () => {
+    expect(await site.run(['schedules', '--check', '--path', await site.tree({})])).toMatchObject(
+      failure(1, 'NO_JOBS'),
+    );
+  });
+});
+
+test.for([
+  ['compare version % = 9 ; set % new', 1],
+  ['set % new ; check % 9', 1],
+  ['compare version % = 9 ; set % new ; else ; check % 9', 1],
+  ['compare version % = 9 ; set % new ; else', 0],
+] as const)('`txn %s` writes nothing, and exits with %i', async ([statements, expected]) => {
+  const path = await site.tree({ '.': 'old' });
+  const { code, lines } = await site.run(['txn', '--json', ...statements.replaceAll('%', path).split(' ')]);
+  expect([code, lines().at(-1)]).toMatchObject([expected, { committed: expected === 0 }]);
+  expect(await site.dump(path)).toEqual({ '.': 'old' });
+});
+
+test('`backup verify` fails if one backup of a directory is damaged, or if it has none', async () => {
+  const directory = await site.files({});
+  expect((await site.run(['backup', 'verify', directory])).code).toBe(1);
+  const [intact, damaged] = [join(directory, 'a.zklb'), join(directory, 'b.zklb')];
+  await site.run(['backup', 'save', intact]);
+  expect((await site.run(['backup', 'verify', directory])).code).toBe(0);
+  const bytes = await readFile(intact);
+  bytes[bytes.length >> 1]! ^= 4;
+  await writeFile(damaged, bytes);
+  expect(await site.run(['backup', 'verify', directory])).toMatchObject(failure(1, 'BACKUP_DAMAGED'));
+});
+
+test.for([
+  ['a command that fails', 'cp /missing %/copy', 'stopped at line 2'],
+  ['an unknown command', 'copy %/a %/copy', 'stopped at line 2'],
+  ['JSON that would lose its quotes', 'create %/copy {"a":1}', 'stopped at line 2'],
+  ['a quote that stays open', 'create %/copy "a', 'nothing from line 2 on was run'],
+])('a script stops at %s', async ([, line, message]) => {
+  const root = await site.tree({});
+  const stdin = new PassThrough().end(`create %/a 1\n${line}\ndelete %/a\n`.replaceAll('%', root));
+  const stdout = new PassThrough();
+  const environment = { stdin, stdout, stderr: stdout, variables: {} } as unknown as Environment;
+  const code = await main(['--endpoints', site.endpoint], environment);
+  expect({ code, stderr: await text(stdout.end()) }).toMatchObject(failure(1, message!));
+  expect(await site.dump(root)).toEqual({ '.': null, a: '1' });
+});
+
+test('`create` without data does not ignore its standard input', async () => {
+  const path = site.newPath();
+  const result = await zkl(['create', path, '--endpoints', site.endpoint], { stdin: 'value' });
+  expect(result).toMatchObject(failure(2, 'standard input is redirected'));
+  expect(await client.exists(path)).toBeUndefined();
+});
+
+describe.for(['apply', 'import'])('`%s`', (command) => {
+  async function wordsFor(contents: Record<string, string>, root: string): Promise<string[]> {
+    if (command === 'apply') return ['apply', await site.files(contents), root];
+    const file = join(await site.files({}), 'export.json');
+    await site.run(['export', await site.tree(contents), '--to-file', file]);
+    return ['import', root, '--from-file', file];
+  }
+
+  test('with --check exits with 4 until the subtree is equal', async () => {
+    const words = await wordsFor({ a: '2' }, await site.tree({ a: '1' }));
+    const codes = [];
+    for (const flags of [['--check'], ['--check'], [], ['--check']])
+      codes.push((await site.run([...words, ...flags])).code);
+    expect(codes).toEqual([4, 4, 0, 0]);
+  });
+
+  test('refuses broken JSON', async () => {
+    const root = site.newPath();
+    expect(await site.run(await wordsFor({ 'a.json': '{' }, root))).toMatchObject(failure(2, 'not valid JSON'));
+    expect(await client.exists(root)).toBeUndefined();
+  });
+
+  test.for([
+    ['a znode that it writes', 'a', 1],
+    ['another znode, with --base and --prune', 'b', 3],
+  ] as const)('fails if another client sets %s', async ([, name, code]) => {
+    const root = await site.tree({ a: '1', b: '1' });
+    const words = await wordsFor({ a: '2', b: '1' }, root);
+    const flags = name === 'a' ? [] : ['--prune', '--base', String((await client.get(root)).zxid)];
+    const beforeCommit = () => client.set(`${root}/${name}`, 'theirs');
+    expect(await site.run([...words, ...flags], { beforeCommit })).toMatchObject(failure(code, 'CHANGED'));
+    expect(await site.dump(root)).toMatchObject({ [name]: 'theirs' });
+  });
+
+  test('does not prune a subtree that has nothing in common with its input', async () => {
+    const root = await site.tree({ b: '1' });
+    expect(await site.run([...(await wordsFor({ a: '1' }, root)), '--prune'])).toMatchObject(
+      failure(1, 'PRUNE_REFUSED'),
+    );
+    expect(await site.dump(root)).toEqual({ '.': null, b: '1' });
+  });
+});
+
+test('`import` exits with 3 if a transaction after the first fails', async () => {
+  const [root, file] = [await site.tree(numbered(600)), join(site.directory, 'small.json')];
+  await site.run(['export', await site.tree({ n00000: '0' }), '--to-file', file]);
+  const beforeCommit = (count: number) => count === 2 && client.set(`${root}/n00599`, 'theirs');
+  expect(await site.run(['import', root, '--from-file', file, '--prune'], { beforeCommit })).toMatchObject(
+    failure(3, 'PARTIAL'),
+  );
+});
+
+test('`apply` refuses a file that git ignores', async () => {
+  const [root, directory] = [site.newPath(), await site.files({ '.gitignore': '*.key\n', 'a.key': 'secret' })];
+  execFileSync('git', ['init', '-q', directory]);
+  expect(await site.run(['apply', directory, root])).toMatchObject(failure(2, 'git ignores'));
+  expect(await client.exists(root)).toBeUndefined();
+});
