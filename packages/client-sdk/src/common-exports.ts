@@ -16,7 +16,7 @@ export {
   isZklError,
 } from './base/api/zkl-error.js';
 export type { ZklErrorInit } from './base/api/zkl-error.js';
-export type { CallOptions, ReadOptions, VersionOptions } from './base/api/call-options.js';
+export type * from './base/api/call-options.js';
 export type { ClientLogFields, ClientLogger, ClientOptions } from './base/api/client-options.js';
 export type { Credentials, Grant, Identity, SecurityStatus } from './base/api/credentials.js';
 export {
@@ -31,75 +31,15 @@ export { TypedNode, type TypedValue, type UpdateOptions, type UpdateResult } fro
 export type { TypedEvent } from './client/typed-znode/typed-watch.js';
 export type { HistoryChange } from './engine/cluster/cluster-uuids.js';
 export type { Session, SessionOptions, SessionState } from './client/api/session.js';
-export type {
-  Condition,
-  Relation,
-  StepResult,
-  Transaction,
-  TransactionCreateOptions,
-  TransactionResult,
-  TransactionSteps,
-} from './base/api/transaction.js';
+export type * from './base/api/transaction.js';
 export type { Mirror, MirrorChange, MirrorNode, MirrorOptions } from './base/api/mirror.js';
-export type {
-  ChangeEvent,
-  ReadyOptions,
-  ResetEvent,
-  SnapshotNode,
-  Watch,
-  WatchEvent,
-  WatchOptions,
-  WatchStep,
-} from './base/api/watch.js';
-export type { CreateModeOptions } from './base/api/call-options.js';
+export type * from './base/api/watch.js';
 export type { MultiReadAnswer, MultiReadItem, MultiReadResult } from './base/api/multi-read.js';
 export type { Calls } from './client/api/calls.js';
-export type {
-  ChildrenOptions,
-  ConditionalWriteOptions,
-  ConnectOptions,
-  CreateOptions,
-  DataInput,
-  PutOptions,
-  ReadCallOptions,
-  StatusOptions,
-} from './base/api/call-options.js';
 export type { Client, ClientState, ClusterApi, RegisterApi } from './client/api/client.js';
-export type {
-  ClockStatus,
-  ClusterLevel,
-  ClusterLimits,
-  ClusterMembers,
-  DigestPoint,
-  LevelMember,
-  LevelPlan,
-  Member,
-  MemberHealth,
-  PeerStatus,
-  ServerInfo,
-  ServerRole,
-  ServerStatus,
-  ServerStatusReport,
-} from './base/api/cluster-results.js';
+export type * from './base/api/cluster-results.js';
 export type { GetOptions, HistoryOptions, ZnodeHistory, ZnodeVersion } from './base/api/znode-history.js';
-export type {
-  Child,
-  ChildrenPage,
-  CountResult,
-  CreateResult,
-  DeleteRecursiveResult,
-  GetResult,
-  PutResult,
-  Quota,
-  QuotaResult,
-  ReadResult,
-  RegisterGuessResult,
-  RegisterReadResult,
-  RegisterWriteResult,
-  SetResult,
-  Stat,
-  WriteResult,
-} from './base/api/results.js';
+export type * from './base/api/results.js';
 
 // Bundlers leave out the recipes that an application does not use.
 export { Barrier } from './recipes/barrier.js';
