@@ -8,6 +8,7 @@ import {
   type SessionInfo as ProtoSession,
 } from '@zkl/protocol/lean-inspect';
 import type { CallOptions } from '../base/api/call-options.js';
+import { pause } from '../recipes/internal/retry.js';
 import type { Client } from '../client/api/client.js';
 import { isZklError, makeError } from '../base/api/zkl-error.js';
 import { checkArguments, checkCallOptions } from '../base/options/call-arguments.js';
@@ -16,7 +17,6 @@ import type { ClusterAccess } from '../engine/cluster-access.js';
 import { requireHeader } from '../engine/cluster/unary-request.js';
 import { fieldsOf } from '../engine/codec/cluster-codec.js';
 import { badArguments, flag, describeValue, integerOption, zxid } from '../base/options/validate.js';
-import { onAbort } from '../base/signals/on-abort.js';
 import { toClientList, type ClientList } from './clients.js';
 import type { AttributesPage, ListAttributesOptions, Overview, ZnodeDescription } from './overview-types.js';
 import { toOverview } from './overview.js';
@@ -268,7 +268,8 @@ export class Inspector {
       await endEach([...left].filter((sessionId) => epochs.get(sessionId) !== epoch));
       if (left.size === 0) return existed.size;
       options.onProgress?.(latest.expiresInMs);
-      await sleep(Math.min(REPEAT_MS, latest.expiresInMs + REPEAT_MS_MIN), options.signal);
+      // An abort ends the pause early, and the next request then reports it.
+      await pause(options.signal, Math.min(REPEAT_MS, latest.expiresInMs + REPEAT_MS_MIN));
     }
   }
 
@@ -339,20 +340,4 @@ function requireSessionId(id: unknown): bigint {
 function text(name: string, value: unknown = ''): string {
   if (typeof value === 'string') return value;
   throw badArguments(`Invalid ${name}: ${describeValue(value)}`, 'Pass a string');
-}
-
-/** Resolves early if the signal is aborted. The next request then reports the abort. */
-function sleep(ms: number, signal: AbortSignal | undefined): Promise<void> {
-  return new Promise((resolve) => {
-    const timer = setTimeout(() => {
-      stopListening?.();
-      resolve();
-    }, ms);
-    const stopListening =
-      signal &&
-      onAbort(signal, () => {
-        clearTimeout(timer);
-        resolve();
-      });
-  });
 }

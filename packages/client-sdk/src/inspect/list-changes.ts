@@ -9,10 +9,10 @@ import {
 import type { ChangeType } from '@zkl/wire';
 import type { CallOptions } from '../base/api/call-options.js';
 
-import { isZklError } from '../base/api/zkl-error.js';
 import type { Client } from '../client/api/client.js';
 import type { Caller } from '../engine/caller.js';
 import type { Endpoint } from '../engine/cluster/endpoint.js';
+import { ignoreIfDown } from '../transport/errors/ignore-if-down.js';
 
 /** The timeout for other servers, which may have a longer change history. */
 const OTHER_TIMEOUT_MS = 2_000;
@@ -76,11 +76,6 @@ export async function listChanges(
 function isBetter(one: ChangeListing, other: ChangeListing, isEnough: (listing: ChangeListing) => boolean): boolean {
   if (isEnough(one) !== isEnough(other)) return isEnough(one);
   return one.rememberedAfter < other.rememberedAfter;
-}
-
-function ignoreIfDown(error: unknown): undefined {
-  if (isZklError(error) && error.code !== 'ABORTED' && error.code !== 'CLIENT_CLOSED') return undefined;
-  throw error;
 }
 
 async function allPages(

@@ -1,7 +1,7 @@
 import type { Client } from '../client/api/client.js';
 import type { ClientOptions } from '../base/api/client-options.js';
 import { createWebClient } from './web-client.js';
-import { checkSetupArguments } from '../base/options/call-arguments.js';
+import { checkClientArguments } from '../base/options/call-arguments.js';
 
 export * from '../common-exports.js';
 
@@ -23,10 +23,6 @@ export * from '../common-exports.js';
  * ```
  */
 export function createClient(input: string | ClientOptions): Client {
-  checkSetupArguments(
-    'createClient({ endpoints, ...options })',
-    typeof input === 'object' ? input : undefined,
-    arguments[1],
-  );
+  checkClientArguments(input, arguments[1]);
   return createWebClient(input);
 }

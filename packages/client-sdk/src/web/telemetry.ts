@@ -3,7 +3,7 @@ import type { Client } from '../client/api/client.js';
 import type { TelemetryOptions } from '../base/api/telemetry-options.js';
 import { splitTelemetry } from '../engine/telemetry/open-telemetry.js';
 import { createWebClient } from './web-client.js';
-import { checkSetupArguments } from '../base/options/call-arguments.js';
+import { checkClientArguments } from '../base/options/call-arguments.js';
 
 export * from '../common-exports.js';
 export type { TelemetryOptions };
@@ -15,11 +15,7 @@ export type { TelemetryOptions };
  * @throws {@link BadArgumentsError} if the options are malformed.
  */
 export function createClient(input: ClientOptions & { readonly telemetry?: TelemetryOptions | undefined }): Client {
-  checkSetupArguments(
-    'createClient({ endpoints, ...options })',
-    typeof input === 'object' ? input : undefined,
-    arguments[1],
-  );
+  checkClientArguments(input, arguments[1]);
   const { rest, observer } = splitTelemetry(input);
   return createWebClient(rest, observer);
 }

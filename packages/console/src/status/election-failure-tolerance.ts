@@ -1,6 +1,6 @@
 /** The connections between voters. Followers need them only to elect the next leader. */
 import type { MemberFacts, QuorumFacts } from './cluster-facts.js';
-import { isServing, majorityOf, memberStateOf, spareVotersOf } from './quorum.js';
+import { quorumSizeOf, servingVotersOf, spareVotersOf } from './quorum.js';
 
 /** Bounds the search. It understates only the tolerance of nine voters or more. */
 const FAILURES_SEARCHED_MAX = 3;
@@ -55,12 +55,4 @@ function keepsServing(ids: readonly number[], pairs: readonly VoterPair[], facts
   const cut = pairs.filter((pair) => pair.every((id) => ids.includes(id)));
   if (ids.includes(leaderId) && cut.every((pair) => !pair.includes(leaderId))) return true;
   return cut[0]?.some((id) => keepsServing(ids.toSpliced(ids.indexOf(id), 1), cut, facts)) ?? true;
-}
-
-function servingVotersOf({ members, leaderId }: QuorumFacts): MemberFacts[] {
-  return members.filter((member) => member.role === 'voter' && isServing(memberStateOf(member, leaderId)));
-}
-
-function quorumSizeOf({ members }: QuorumFacts): number {
-  return majorityOf(members.filter(({ role }) => role === 'voter').length);
 }

@@ -8,6 +8,7 @@ import {
   type DataFacts,
   type ServerReport,
 } from '@zkl/client-sdk/internal/facts';
+import { bytes } from '../texts/format-bytes.js';
 import { shellQuote } from '../texts/shell-quote.js';
 import { pageOf, PROBLEMS, type ProblemName, type Severity } from './problem-catalog.js';
 import { dataSizeOf } from './data-size.js';
@@ -338,10 +339,4 @@ function named(ids: readonly number[]): string {
 
 function located({ serverId, address }: MemberFacts): string {
   return serverId === 0 ? address : `server ${serverId} at ${address}`;
-}
-
-function bytes(count: number): string {
-  if (count < 1_000) return `${count} B`;
-  if (count < 999_950) return `${(count / 1e3).toFixed(1)} KB`;
-  return count < 999_950_000 ? `${(count / 1e6).toFixed(1)} MB` : `${(count / 1e9).toFixed(1)} GB`;
 }

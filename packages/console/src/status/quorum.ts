@@ -51,10 +51,8 @@ export function majorityOf(voters: number): number {
 }
 
 /** How many serving voters there are beyond the quorum. Negative if the quorum is in doubt. */
-export function spareVotersOf({ members, leaderId, failuresTolerated }: QuorumFacts): number {
-  const voters = members.filter(({ role }) => role === 'voter');
-  const serving = voters.filter((member) => isServing(memberStateOf(member, leaderId)));
-  return Math.min(failuresTolerated ?? Infinity, serving.length - majorityOf(voters.length));
+export function spareVotersOf(facts: QuorumFacts): number {
+  return Math.min(facts.failuresTolerated ?? Infinity, servingVotersOf(facts).length - quorumSizeOf(facts));
 }
 
 /**
@@ -65,4 +63,12 @@ export function isLeaderUnknown({ members, leaderId }: QuorumFacts): boolean {
   const voters = members.filter(({ role }) => role === 'voter');
   const refusing = voters.filter(({ status, isAtConnectionLimit }) => status === undefined && isAtConnectionLimit);
   return leaderId === 0 && refusing.length >= majorityOf(voters.length);
+}
+
+export function servingVotersOf({ members, leaderId }: QuorumFacts): MemberFacts[] {
+  return members.filter((member) => member.role === 'voter' && isServing(memberStateOf(member, leaderId)));
+}
+
+export function quorumSizeOf({ members }: QuorumFacts): number {
+  return majorityOf(members.filter(({ role }) => role === 'voter').length);
 }

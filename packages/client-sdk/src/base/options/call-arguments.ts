@@ -64,6 +64,11 @@ export function checkSetupArguments(usage: string, options: unknown, extra: unkn
   checkArguments(usage, options, extra, true);
 }
 
+/** Checks the arguments of `createClient`, whose first one may also be a connection string. */
+export function checkClientArguments(input: unknown, extra: unknown): void {
+  checkSetupArguments('createClient({ endpoints, ...options })', typeof input === 'object' ? input : undefined, extra);
+}
+
 /** The message of {@link checkSetupArguments}, for a package with its own class of errors. */
 export function setupProblem(usage: string, options: unknown, extra: unknown): string | undefined {
   return misplacedArgument(usage, options, extra, true);

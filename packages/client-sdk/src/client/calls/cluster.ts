@@ -10,6 +10,7 @@ import type { Endpoint } from '../../engine/cluster/endpoint.js';
 import type { UnaryRequest } from '../../engine/cluster/unary-request.js';
 import { refuseArguments, checkArguments, checkCallOptions, copyOptions } from '../../base/options/call-arguments.js';
 import type { Identity } from '../../base/api/credentials.js';
+import { ignoreIfDown } from '../../transport/errors/ignore-if-down.js';
 import type { ClusterApi } from '../api/client.js';
 import type { StatusOptions } from '../../base/api/call-options.js';
 import { LEVEL_PLANS, toClusterLevel, toClusterLimits } from '../../engine/codec/level-codec.js';
@@ -172,12 +173,7 @@ export class Cluster implements ClusterApi {
    * Tries to fetch the member list. If that fails, the configured endpoints are reported instead.
    */
   async #learnMembers(options: CallOptions): Promise<void> {
-    if (!this.#clusterAccess.options.discover) return;
-    try {
-      await this.#clusterAccess.learnMembers(options);
-    } catch (error) {
-      if (!isZklError(error) || error.code === 'ABORTED' || error.code === 'CLIENT_CLOSED') throw error;
-    }
+    if (this.#clusterAccess.options.discover) await this.#clusterAccess.learnMembers(options).catch(ignoreIfDown);
   }
 
   /** One endpoint per server, as far as it is known which server an endpoint leads to. */

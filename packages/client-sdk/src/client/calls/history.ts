@@ -1,7 +1,7 @@
 import { Consistency, HistoryService, type GetHistoryResponse, type Version } from '@zkl/protocol/lean';
 import type { GetOptions, HistoryOptions, ZnodeHistory, ZnodeVersion } from '../../base/api/znode-history.js';
 import type { GetResult } from '../../base/api/results.js';
-import { isZklError, makeError } from '../../base/api/zkl-error.js';
+import { makeError } from '../../base/api/zkl-error.js';
 import type { Caller } from '../../engine/caller.js';
 import type { Endpoint } from '../../engine/cluster/endpoint.js';
 import { MalformedReply, requireHeader } from '../../engine/cluster/unary-request.js';
@@ -12,6 +12,7 @@ import { requirePath } from '../../base/options/path.js';
 import { badArguments, integerOption, zxid } from '../../base/options/validate.js';
 import { checkCallOptions } from '../../base/options/call-arguments.js';
 import { checkConsistency, READ_OPTION_NAMES } from '../../base/options/read-options.js';
+import { ignoreIfDown } from '../../transport/errors/ignore-if-down.js';
 
 const LIMIT_MAX = 10_000;
 const LIMIT_DEFAULT = 100;
@@ -92,20 +93,15 @@ async function readVersions(
     clusterAccess.read({ ...questionOf(caller, path, page, isLocal, atLeast), route }, call),
   );
   if (isEnough(first) || route.kind === 'server') return first;
-  const mayFail = (error: unknown): undefined => {
-    // Ignore a server that is down.
-    if (isZklError(error) && error.code !== 'ABORTED' && error.code !== 'CLIENT_CLOSED') return undefined;
-    throw error;
-  };
   const soon = { ...call, timeoutMs: Math.min(options.timeoutMs ?? OTHER_TIMEOUT_MS, OTHER_TIMEOUT_MS) };
-  if (clusterAccess.options.discover) await clusterAccess.learnMembers(soon).catch(mayFail);
+  if (clusterAccess.options.discover) await clusterAccess.learnMembers(soon).catch(ignoreIfDown);
   const others = clusterAccess.router.endpoints.filter(
     ({ serverId }) => serverId !== undefined && serverId !== first.serverId,
   );
   const ask = (endpoint: Endpoint): Promise<ZnodeHistory | undefined> =>
     allPages(wanted, (page) =>
       clusterAccess.ask(endpoint, questionOf(caller, path, page, true, first.zxid), soon),
-    ).catch(mayFail);
+    ).catch(ignoreIfDown);
   const told = await Promise.all(others.map(ask));
   return told.reduce<ZnodeHistory>(
     (best, other) => (other !== undefined && reachesFurther(other, best) ? other : best),

@@ -4,6 +4,7 @@ import { useState } from 'preact/hooks';
 import { memberStateOf } from '../../status/quorum.js';
 import { bytes, count, epochClass, escapeControls, shortDuration } from '../format.js';
 import { mayInCluster } from '../app-shell/connection.js';
+import { TableHead } from '../ui/table-head.js';
 import { Zxid } from '../ui/zxid.js';
 import { RemoveDialog, TransferDialog, type MemberDialogProps } from './member-dialogs.js';
 import { classOf, isSafeToStop, lagOf, votersOf } from './member-summary.js';
@@ -21,13 +22,7 @@ export function MemberTable({ overview }: { readonly overview: Overview }) {
   return (
     <section class="card members" tabindex={0} aria-label="Members">
       <table>
-        <thead>
-          <tr>
-            {COLUMNS.map((name) => (
-              <th key={name}>{name}</th>
-            ))}
-          </tr>
-        </thead>
+        <TableHead columns={COLUMNS} />
         <tbody>
           {members.map((member) => (
             <MemberRow key={member.serverId} overview={overview} member={member} onAction={setAction} />
@@ -58,7 +53,7 @@ function MemberRow(props: RowProps) {
           <span class="badge">{serverId}</span>
           <code title={address}>{escapeControls(address)}</code>
           {serverId === overview.serverId && <span class="tag">this page</span>}
-          {mayInCluster('operate') && overview.leaderId !== 0 && <Actions {...props} />}
+          {mayInCluster('operate') && <Actions {...props} />}
         </div>
       </td>
       <td class="role">{state}</td>

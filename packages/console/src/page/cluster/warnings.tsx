@@ -1,6 +1,7 @@
 import { Inspector, type Overview } from '@zkl/client-sdk/inspect';
 import { readDataFacts, readOverview } from '@zkl/client-sdk/internal/facts';
 import { Info, TriangleAlert } from 'lucide';
+import type { ComponentChildren } from 'preact';
 import type { ProblemName } from '../../status/problem-catalog.js';
 import { findProblems, type Problem } from '../../status/find-problems.js';
 import { escapeControls, messageOf, plural } from '../format.js';
@@ -66,41 +67,29 @@ export function Warnings({ overview }: { readonly overview: Overview }) {
   return (
     <ul class="card warnings" aria-label="Warnings">
       {found.map(({ name, severity, message, remedy, page }) => (
-        <li class={severity === 'critical' ? 'bad' : 'warn'}>
-          <Icon of={TriangleAlert} />{' '}
-          <p>
-            {message}
-            <small title={page}>
-              {name}: {remedy}
-            </small>
-          </p>
-        </li>
+        <Warning tone={severity === 'critical' ? 'bad' : 'warn'}>
+          {message}
+          <small title={page}>
+            {name}: {remedy}
+          </small>
+        </Warning>
       ))}
       {deadlocked.length > 0 && (
-        <li class="bad">
-          <Icon of={TriangleAlert} />{' '}
-          <p>
-            Deadlock? The holders of {listPaths(deadlocked)} wait for each other.{' '}
-            <a href={linkTo('locks')}>Show the holders</a>
-          </p>
-        </li>
+        <Warning tone="bad">
+          Deadlock? The holders of {listPaths(deadlocked)} wait for each other.{' '}
+          <a href={linkTo('locks')}>Show the holders</a>
+        </Warning>
       )}
       {troubled.length > 0 && (
-        <li class="bad">
-          <Icon of={TriangleAlert} />{' '}
-          <p>
-            Problems in {plural(troubled.length, 'scheduled job')}: {listPaths(troubled)}.{' '}
-            <a href={linkTo('schedules')}>Show the jobs</a>
-          </p>
-        </li>
+        <Warning tone="bad">
+          Problems in {plural(troubled.length, 'scheduled job')}: {listPaths(troubled)}.{' '}
+          <a href={linkTo('schedules')}>Show the jobs</a>
+        </Warning>
       )}
       {stuck.size > 0 && (
-        <li class="warn">
-          <Icon of={TriangleAlert} />{' '}
-          <p>
-            A handover of partitions is stuck in {listPaths([...stuck])}. <a href={linkTo('locks')}>Show the workers</a>
-          </p>
-        </li>
+        <Warning tone="warn">
+          A handover of partitions is stuck in {listPaths([...stuck])}. <a href={linkTo('locks')}>Show the workers</a>
+        </Warning>
       )}
       {warnings.map(([text, severity]) => (
         <li class={severity}>
@@ -110,3 +99,9 @@ export function Warnings({ overview }: { readonly overview: Overview }) {
     </ul>
   );
 }
+
+const Warning = ({ tone, children }: { readonly tone: 'bad' | 'warn'; readonly children: ComponentChildren }) => (
+  <li class={tone}>
+    <Icon of={TriangleAlert} /> <p>{children}</p>
+  </li>
+);

@@ -1,5 +1,5 @@
 import type { LockEntry } from '@zkl/client-sdk/inspect';
-import { escapeControls, plural } from '../format.js';
+import { escapeControls, hexOf, plural } from '../format.js';
 import { decodeText } from '../value/value-text.js';
 
 const CHARS_SHOWN = 60;
@@ -16,8 +16,4 @@ export function describeData({ data, longData }: Pick<LockEntry, 'data' | 'longD
   const shown = isCut ? `${characters.slice(0, CHARS_SHOWN).join('')}…` : whole;
   if (longData === undefined) return { text: shown, title: whole };
   return { text: `${shown} (${plural(longData.bytes, 'byte')})`.trimStart(), title: whole && `${whole}…` };
-}
-
-function hexOf(bytes: Uint8Array): string {
-  return `0x${Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('')}`;
 }

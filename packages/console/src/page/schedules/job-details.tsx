@@ -3,7 +3,9 @@ import { describeInstances } from '../../texts/job-summary.js';
 import { escapeControls, escapeLines } from '../format.js';
 import { may } from '../app-shell/connection.js';
 import { Empty } from '../ui/empty-state.js';
+import { Fact } from '../ui/fact.js';
 import { PathLink } from '../ui/path-link.js';
+import { TableHead } from '../ui/table-head.js';
 import { JobActions } from './job-actions.js';
 import { durationOf, Expression, Outcome, State, Time, TimeFromNow } from './job-facts.js';
 import type { Job } from './read-jobs.js';
@@ -25,28 +27,16 @@ export const JobDetails = ({ job }: { readonly job: Job }) => (
       </p>
     ))}
     <dl class="card job-facts">
-      <div>
-        <dt>Schedule</dt>
-        <dd>
-          <Expression job={job} />
-        </dd>
-      </div>
-      <div>
-        <dt>Next run</dt>
-        <dd>
-          <TimeFromNow at={job.nextAt} />
-        </dd>
-      </div>
-      <div>
-        <dt>Last success</dt>
-        <dd>
-          <TimeFromNow at={job.lastSuccessAt} />
-        </dd>
-      </div>
-      <div>
-        <dt>Instances</dt>
-        <dd>{escapeControls(describeInstances(job)) || 'none'}</dd>
-      </div>
+      <Fact name="Schedule">
+        <Expression job={job} />
+      </Fact>
+      <Fact name="Next run">
+        <TimeFromNow at={job.nextAt} />
+      </Fact>
+      <Fact name="Last success">
+        <TimeFromNow at={job.lastSuccessAt} />
+      </Fact>
+      <Fact name="Instances">{escapeControls(describeInstances(job)) || 'none'}</Fact>
     </dl>
     <section class="card job-table" tabindex={0} aria-label="Recent runs">
       {job.runs.length === 0 ? <Empty title="No run is on record" /> : <RunTable job={job} />}
@@ -56,16 +46,7 @@ export const JobDetails = ({ job }: { readonly job: Job }) => (
 
 const RunTable = ({ job }: { readonly job: Job }) => (
   <table>
-    <thead>
-      <tr>
-        <th>Scheduled for</th>
-        <th>Outcome</th>
-        <th>Attempts</th>
-        <th>Instance</th>
-        <th>Started</th>
-        <th>Took</th>
-      </tr>
-    </thead>
+    <TableHead columns={['Scheduled for', 'Outcome', 'Attempts', 'Instance', 'Started', 'Took']} />
     {job.runs.map((run) => (
       <RunRows job={job} run={run} />
     ))}

@@ -6,6 +6,7 @@ import { navigate } from '../app-shell/router.js';
 import { Empty } from '../ui/empty-state.js';
 import { Pager, usePaging } from '../ui/pager.js';
 import { SearchField } from '../ui/search-field.js';
+import { TableHead } from '../ui/table-head.js';
 import { durationOf, Expression, Outcome, State, TimeFromNow } from './job-facts.js';
 import type { Job } from './read-jobs.js';
 
@@ -68,17 +69,7 @@ function titleOf(jobs: readonly Job[]): string {
 const JobTable = ({ jobs }: { readonly jobs: readonly Job[] }) => (
   <section class="card job-table" tabindex={0} aria-label="Jobs">
     <table>
-      <thead>
-        <tr>
-          <th>Job</th>
-          <th>State</th>
-          <th>Schedule</th>
-          <th>Next run</th>
-          <th>Last run</th>
-          <th>Outcome</th>
-          <th>Instances</th>
-        </tr>
-      </thead>
+      <TableHead columns={['Job', 'State', 'Schedule', 'Next run', 'Last run', 'Outcome', 'Instances']} />
       {jobs.map((job) => (
         <JobRows key={job.path} job={job} />
       ))}

@@ -7,6 +7,7 @@ import { mayInCluster } from '../app-shell/connection.js';
 import { linkTo } from '../app-shell/view-links.js';
 import { Icon } from '../ui/icon.js';
 import { EntryLink } from '../ui/path-link.js';
+import { TableHead } from '../ui/table-head.js';
 import { clientLabel } from './client-label.js';
 import { EndSessionDialog } from './end-session.js';
 import { groupSessions, isExpiring, type SessionGroup } from './group-sessions.js';
@@ -20,13 +21,7 @@ export function SessionTable({ sessions }: { readonly sessions: readonly Session
   return (
     <section class="card session-table" tabindex={0} aria-label="Sessions">
       <table>
-        <thead>
-          <tr>
-            {[...COLUMNS, ...(mayInCluster('operate') ? ['Action'] : [])].map((name) => (
-              <th key={name}>{name}</th>
-            ))}
-          </tr>
-        </thead>
+        <TableHead columns={[...COLUMNS, ...(mayInCluster('operate') ? ['Action'] : [])]} />
         <tbody>
           {groupSessions(sessions).map((group) => (
             <ClientRows key={group.key} sessions={group.sessions} onEnd={setEnding} />

@@ -1,4 +1,4 @@
-import { escapeControls } from '../format.js';
+import { escapeControls, hexOf } from '../format.js';
 import { decodeText } from './value-text.js';
 
 const PREVIEW_BYTES = 120;
@@ -15,7 +15,7 @@ function characterStart(data: Uint8Array, index: number): number {
 function excerpt(bytes: Uint8Array): string {
   const text = bytes.includes(0) ? undefined : decodeText(bytes);
   if (text !== undefined) return escapeControls(text.replace(/[ \t]*\r?\n[ \t]*/g, ' '));
-  return `0x${Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('')}`;
+  return hexOf(bytes);
 }
 
 /** One short line of a value, from the byte at `from`. It keeps no reference to the data. */

@@ -1,9 +1,10 @@
 import type { ZnodeDescription } from '@zkl/client-sdk/inspect';
 import type { QuotaResult } from '@zkl/client-sdk/web';
-import { Fragment, type ComponentChildren } from 'preact';
+import { Fragment } from 'preact';
 import { ago, bytes, count, duration, escapeControls, hex } from '../format.js';
 import { may, mayInCluster } from '../app-shell/connection.js';
 import { linkTo } from '../app-shell/view-links.js';
+import { Fact } from '../ui/fact.js';
 import { Zxid } from '../ui/zxid.js';
 import type { Znode } from './conditional-writes.js';
 
@@ -36,15 +37,6 @@ export function PathHeading({ path }: { readonly path: string }) {
         );
       })}
     </h1>
-  );
-}
-
-function Fact({ name, children }: { readonly name: string; readonly children: ComponentChildren }) {
-  return (
-    <div>
-      <dt>{name}</dt>
-      <dd>{children}</dd>
-    </div>
   );
 }
 
