@@ -30,8 +30,6 @@ export interface WaitOptions {
   readonly timeoutMs: number;
   /** The polling interval. Default 20. */
   readonly intervalMs?: number | undefined;
-  /** The hint of the timeout error. */
-  readonly hint?: string | undefined;
   /** Aborts the wait, which then rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -57,7 +55,7 @@ export async function waitUntil<T>(
       throw new ClusterError(
         'DEADLINE_EXCEEDED',
         `timed out after ${options.timeoutMs} ms waiting for ${options.what}`,
-        options.hint ?? 'Check the servers with `zkl cluster status` and `zkl cluster logs <id>`.',
+        'Check the servers with `zkl cluster status` and `zkl cluster logs <id>`.',
       );
     }
     await delay(Math.min(options.intervalMs ?? 20, leftMs), undefined, { signal: options.signal });

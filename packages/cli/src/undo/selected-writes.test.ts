@@ -8,7 +8,6 @@ const LISTING: ChangeListing = {
   changes: [6n, 7n].map((zxid) => ({ zxid, author: zxid * 10n }) as PastChange),
   rememberedAfter: 5n,
   sinceMs: 0,
-  archivedThrough: 0n,
   partialThrough: 0n,
   epochEnds: [],
 };

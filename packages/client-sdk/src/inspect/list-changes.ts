@@ -30,9 +30,7 @@ export interface ChangeListing {
   readonly changes: readonly PastChange[];
   readonly rememberedAfter: bigint;
   readonly sinceMs: number;
-  /** Up to this zxid, changes of empty containers are missing. */
-  readonly archivedThrough: bigint;
-  /** Up to this zxid, changes of TTL znodes and of containers with a value may be missing too. */
+  /** Up to this zxid, changes of TTL znodes and of containers with a value may be missing. */
   readonly partialThrough: bigint;
   /** The last zxid of each recent epoch that has ended. */
   readonly epochEnds: readonly bigint[];
@@ -86,7 +84,7 @@ async function allPages(
 ): Promise<ChangeListing> {
   const found: PastChange[] = [];
   const epochEnds: bigint[] = [];
-  let [rememberedAfter, archivedThrough, partialThrough] = [0n, 0n, 0n];
+  let [rememberedAfter, partialThrough] = [0n, 0n];
   let sinceMs = 0;
   let cursor = from === undefined ? '' : `${from >> 32n}:${from & 0xffff_ffffn}:0`;
   do {
@@ -94,14 +92,13 @@ async function allPages(
     for (const change of page.changes) found.push(toPastChange(caller, change, found.at(-1)));
     // Changes can be evicted between two pages, or another server can respond.
     if (page.rememberedAfterZxid > rememberedAfter) rememberedAfter = page.rememberedAfterZxid;
-    if (page.archivedThroughZxid > archivedThrough) archivedThrough = page.archivedThroughZxid;
     if (page.partialThroughZxid > partialThrough) partialThrough = page.partialThroughZxid;
     epochEnds.push(...page.epochEndZxids);
     sinceMs = Math.max(sinceMs, page.changesSinceMs);
     cursor = page.nextCursor;
   } while (cursor !== '' && (found.at(-1)?.zxid ?? 0n) <= until);
   const changes = found.filter(({ zxid }) => zxid > rememberedAfter && zxid <= until);
-  return { changes, rememberedAfter, sinceMs, archivedThrough, partialThrough, epochEnds };
+  return { changes, rememberedAfter, sinceMs, partialThrough, epochEnds };
 }
 
 /** Equal values are shared with the change before, because each copy would take memory. */

@@ -84,7 +84,7 @@ async function level(
 /** Only the leader knows when the level will be raised, so ask it if a follower responded. */
 async function asLeaderTells(context: Context, told: ClusterLevel): Promise<ClusterLevel> {
   const { level: now, levelMax, plan, risesInMs, leaderId } = told;
-  if (now >= levelMax || plan !== 'wait' || risesInMs !== undefined || leaderId === undefined) return told;
+  if (now >= levelMax || plan !== 'wait' || risesInMs !== undefined) return told;
   try {
     const { cluster } = await context.connection.toServer(leaderId).client();
     return await cluster.level(callOptions(context));

@@ -53,14 +53,7 @@ export class LoggedChanges {
   get listing(): ChangeListing {
     const { zxid: rememberedAfter, timeMs: sinceMs } = this.#start;
     const changes = this.#changes.filter(({ zxid }) => zxid > rememberedAfter);
-    return {
-      changes,
-      rememberedAfter,
-      sinceMs,
-      archivedThrough: 0n,
-      partialThrough: 0n,
-      epochEnds: [],
-    };
+    return { changes, rememberedAfter, sinceMs, partialThrough: 0n, epochEnds: [] };
   }
 
   /** Forgets the changes up to a moment, at which the log begins or continues after a gap. */

@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { SrvSelector } from './srv-selection.js';
 
 const target = (name: string, priority = 0, weight = 0) => ({ name, port: 1, priority, weight });
@@ -21,7 +21,11 @@ it('takes the next priority when all of the lowest had their turn, and begins an
 
 it('chooses by weight', () => {
   const targets = [target('light', 0, 10), target('heavy', 0, 90)];
-  const chosen = (random: number) => new SrvSelector(() => random).next(targets, 0)?.name;
+  using random = vi.spyOn(Math, 'random');
+  const chosen = (value: number) => {
+    random.mockReturnValue(value);
+    return new SrvSelector().next(targets, 0)?.name;
+  };
   expect([chosen(0), chosen(0.09), chosen(0.12), chosen(0.999)]).toEqual(['light', 'light', 'heavy', 'heavy']);
 });
 

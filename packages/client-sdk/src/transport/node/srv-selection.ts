@@ -13,11 +13,6 @@ type Target = Pick<SrvRecord, 'name' | 'port' | 'priority' | 'weight'>;
  */
 export class SrvSelector {
   readonly #tried = new Map<string, number>();
-  readonly #random: () => number;
-
-  constructor(random: () => number = Math.random) {
-    this.#random = random;
-  }
 
   /** The next server to try; undefined if `targets` is empty. */
   next<T extends Target>(targets: readonly T[], nowMs: number): T | undefined {
@@ -37,7 +32,7 @@ export class SrvSelector {
   #draw<T extends Target>(targets: readonly T[]): T | undefined {
     // Give a server with weight 0 a small chance too.
     const weights = targets.map(({ weight }) => weight + 0.1);
-    let at = this.#random() * weights.reduce((sum, weight) => sum + weight, 0);
+    let at = Math.random() * weights.reduce((sum, weight) => sum + weight, 0);
     return targets.find((_, index) => (at -= weights[index] ?? 0) < 0) ?? targets.at(-1);
   }
 }
