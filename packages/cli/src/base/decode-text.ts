@@ -1,4 +1,5 @@
 import { TextDecoder } from 'node:util';
+import { orElse } from './or-else.js';
 
 /** The supported encodings of text files. */
 export type Encoding = 'utf-8' | 'utf-16le' | 'utf-16be';
@@ -54,11 +55,7 @@ export function decoderOf(encoding: Encoding, fatal = true): TextDecoder {
 /** The text of a whole file; undefined when it is neither UTF-8 nor UTF-16. */
 export function decodeText(bytes: Uint8Array): string | undefined {
   const { encoding, markBytes } = beginningOf(bytes);
-  try {
-    return decoderOf(encoding).decode(bytes.subarray(markBytes));
-  } catch {
-    return undefined;
-  }
+  return orElse(() => decoderOf(encoding).decode(bytes.subarray(markBytes)), undefined);
 }
 
 /** Small binary files are often valid UTF-8, but text has no controls other than tab, LF and CR. */

@@ -1,5 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
+import { orElse } from '../base/or-else.js';
 
 /** A running process. */
 export interface ProcessEntry {
@@ -23,6 +24,7 @@ export function listProcesses(): ProcessEntry[] {
 }
 
 function listFromProc(): ProcessEntry[] {
+  // A read of /proc fails if the process has just exited, or belongs to another user.
   const pids = orElse(() => readdirSync('/proc'), []).filter((name) => /^\d+$/.test(name));
   return pids.flatMap((pid) => {
     const read = (file: string): string => orElse(() => readFileSync(`/proc/${pid}/${file}`, 'latin1'), '');
@@ -54,13 +56,4 @@ export function listFromPs(): ProcessEntry[] {
     key: `${pid} ${startTime}`,
     hasVariable: (name: string) => command.includes(`${name}=`),
   }));
-}
-
-/** A read of /proc fails if the process has just exited, or belongs to another user. */
-function orElse<T>(read: () => T, fallback: T): T {
-  try {
-    return read();
-  } catch {
-    return fallback;
-  }
 }

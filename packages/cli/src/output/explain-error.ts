@@ -79,7 +79,10 @@ export function explainError(
   isLocal = false,
   command = '',
 ): Explanation {
-  if (isZklError(error)) return explainZklError(error, isWrite, unknownHint, isLocal, command);
+  if (isZklError(error)) {
+    const hint = isWrite && error.outcome === 'unknown' ? unknownHint : hintOf(error, isLocal, command);
+    return explainZklError(error, isWrite, hint);
+  }
   if (error instanceof ClusterError)
     return plain(error.code, error.message, error.hint, wrongUsage.has(error.code) ? EXIT_USAGE : EXIT_FAILED);
   if (error instanceof UsageError || error instanceof CertificateError)
@@ -133,15 +136,8 @@ function plain(
   };
 }
 
-function explainZklError(
-  error: ZklError,
-  isWrite: boolean,
-  unknownHint: string,
-  isLocal: boolean,
-  command: string,
-): Explanation {
+function explainZklError(error: ZklError, isWrite: boolean, hint: string | undefined): Explanation {
   const { code, outcome, retryable, path, zxid } = error;
-  const hint = isWrite && outcome === 'unknown' ? unknownHint : hintOf(error, isLocal, command);
   const message = withoutSdkAdvice(error);
   const effect = isWrite ? effectOf(error) : undefined;
   const exitCode = exitCodeOf(error, isWrite);

@@ -1,5 +1,6 @@
 import { open } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
+import { orElse } from '../../base/or-else.js';
 import { unlessAborted } from '../wait-until.js';
 
 /** One line of a server's log. */
@@ -71,7 +72,7 @@ export async function* followLog(
 
 /** Parses one log line. If it is not a JSON object, only `text` is set. */
 export function parseLogLine(text: string): LogLine {
-  const fields = parseObject(text);
+  const fields = orElse(() => Object(JSON.parse(text)) as Record<string, unknown>, {});
   const { level, event, msg } = fields;
   return {
     text,
@@ -85,12 +86,3 @@ export function parseLogLine(text: string): LogLine {
 const levels: ReadonlyMap<unknown, number> = new Map(
   Object.entries({ trace: 10, debug: 20, info: 30, warn: 40, error: 50, fatal: 60 }),
 );
-
-function parseObject(text: string): Record<string, unknown> {
-  try {
-    const value: unknown = JSON.parse(text);
-    return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : {};
-  } catch {
-    return {};
-  }
-}

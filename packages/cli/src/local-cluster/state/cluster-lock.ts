@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { link, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { orElse } from '../../base/or-else.js';
 import { ClusterError } from '../errors.js';
 import { identifySelf, isRunning, type ProcessIdentity } from '../process/process-identity.js';
 import { isUnmetInTime, waitUntil } from '../wait-until.js';
@@ -88,10 +89,6 @@ async function removeIfAbandoned(path: string): Promise<void> {
 }
 
 function parseHolder(text: string): ProcessIdentity | undefined {
-  try {
-    const { pid, startTime } = JSON.parse(text) as Partial<ProcessIdentity>;
-    return typeof pid === 'number' && typeof startTime === 'string' ? { pid, startTime } : undefined;
-  } catch {
-    return undefined;
-  }
+  const { pid, startTime } = orElse(() => Object(JSON.parse(text)) as Partial<ProcessIdentity>, {});
+  return typeof pid === 'number' && typeof startTime === 'string' ? { pid, startTime } : undefined;
 }

@@ -2,6 +2,7 @@
  * The JSON that the workers of `partitions` store in znodes. Workers of different releases share
  * it, so readers ignore fields that they do not know.
  */
+import { parseObject } from '../internal/parse-object.js';
 import type { Assignment, WorkerRecord } from './assignor.js';
 
 /** Follows the path of the group. It has the assignment, and a child for each worker. */
@@ -20,7 +21,7 @@ export function formatWorker({ partitions, failing, hasOtherGroups }: WorkerReco
 
 /** Returns undefined if the text is not the data of a worker's znode. */
 export function parseWorker(text: string): WorkerRecord | undefined {
-  const { partitions, failing, hasOtherGroups } = fieldsOf(text);
+  const { partitions, failing, hasOtherGroups } = parseObject(text);
   if (!isNames(partitions)) return undefined;
   return {
     partitions: new Set(partitions),
@@ -36,18 +37,10 @@ export function formatAssignment(assignment: Assignment): string {
 
 /** Returns undefined if the text is not an assignment. */
 export function parseAssignment(text: string): Assignment | undefined {
-  const { assignment } = fieldsOf(text);
+  const { assignment } = parseObject(text);
   if (typeof assignment !== 'object' || assignment === null) return undefined;
   const entries = Object.entries(assignment);
   return entries.every(([, names]) => isNames(names)) ? new Map<string, string[]>(entries) : undefined;
-}
-
-function fieldsOf(text: string): Record<string, unknown> {
-  try {
-    return Object(JSON.parse(text)) as Record<string, unknown>;
-  } catch {
-    return {};
-  }
 }
 
 function isNames(value: unknown): value is string[] {

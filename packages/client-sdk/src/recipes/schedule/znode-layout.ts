@@ -1,6 +1,7 @@
 import { decodeText } from '../../engine/codec/znode-data.js';
+import { parseObject } from '../internal/parse-object.js';
 import { type KeepLatest, type Layout, NEVER, parentOf, type ZnodeValue } from '../internal/znode-layout.js';
-import { type JobRecord, parseObject } from './record/job-record.js';
+import { type JobRecord } from './record/job-record.js';
 import { INSTANCES, LISTED_DATA, PAUSED, RESUMED, RUN_NOW, RUNNERS_ZNODE, RUNNERS_DATA } from './record/job-znodes.js';
 
 const OPENING_BRACE = 0x7b;

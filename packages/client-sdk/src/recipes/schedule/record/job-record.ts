@@ -3,6 +3,7 @@
  * milliseconds since 1970 on the leader's clock. Writers keep fields that they do not know.
  */
 import { makeError } from '../../../base/api/zkl-error.js';
+import { parseObject } from '../../internal/parse-object.js';
 
 const FORMAT = 1;
 /** The range of `Date`. */
@@ -149,15 +150,6 @@ export function parseRecord(text: string, path: string): JobRecord | undefined {
 }
 
 type Fields = Readonly<Record<string, unknown>>;
-
-/** Anything but a JSON object has no fields. */
-export function parseObject(text: string): Fields {
-  try {
-    return Object(JSON.parse(text)) as Fields;
-  } catch {
-    return {};
-  }
-}
 
 const isText = (value: unknown): boolean => typeof value === 'string';
 const isTime = (value: unknown): boolean => typeof value === 'number' && Math.abs(value) <= DATE_MS_MAX;

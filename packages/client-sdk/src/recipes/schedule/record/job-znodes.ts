@@ -9,7 +9,8 @@ import { requirePath } from '../../../base/options/path.js';
 import { badArguments, describeValue } from '../../../base/options/validate.js';
 import type { Calls } from '../../../client/api/calls.js';
 import { decodeText } from '../../../engine/codec/znode-data.js';
-import { parseObject, type Expression } from './job-record.js';
+import { parseObject } from '../../internal/parse-object.js';
+import { type Expression } from './job-record.js';
 
 export const SCHEDULES_PATH = '/schedules';
 
