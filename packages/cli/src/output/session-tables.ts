@@ -16,11 +16,9 @@ export function formatSessions(sessions: readonly SessionInfo[], style: Style, c
     const { sessionId, client, timeoutMs, expiresInMs, ephemeralCount } = session;
     return [
       ...[hexZxid(sessionId), nameOf(client), escapeName(client?.caller ?? ''), escapeName(client?.address ?? '')],
-      ...[
-        String(client?.serverId ?? ''),
-        formatSpan(timeoutMs),
-        expiresInMs === undefined ? '' : formatSpan(expiresInMs),
-      ],
+      String(client?.serverId ?? ''),
+      formatSpan(timeoutMs),
+      expiresInMs === undefined ? '' : formatSpan(expiresInMs),
       ...[String(ephemeralCount), stateOf(session, style)],
     ];
   });

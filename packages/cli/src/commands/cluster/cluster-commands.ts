@@ -7,9 +7,8 @@ import { followLog, readLogTail } from '../../local-cluster/process/server-log.j
 import { startProcessCluster } from '../../local-cluster/start-process-cluster.js';
 import { CommandError } from '../../output/explain-error.js';
 import type { ServerRow } from '../../output/server-row.js';
-import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
+import { type CommandSpec, defineCommand } from '../../framework/command.js';
 import { spellHint } from '../../framework/hints/format-suggested-command.js';
-import type { OptionValues } from '../../framework/option-values.js';
 import { consoleHint } from './console-command.js';
 import type { Context } from '../../framework/context.js';
 import { showMembers, unpinFrom } from './member-commands.js';
@@ -21,27 +20,6 @@ export function rowOf({ id, address, pid, status, memberList, process, error }: 
   const absence = process === 'running' ? error : process;
   return { id, address, pid: status ? pid : undefined, status, memberList, absence: status ? undefined : absence };
 }
-
-const startOptions = [
-  {
-    flags: '--size <n>',
-    summary: `number of servers: 1 to ${CLUSTER_SIZE_MAX} (default: 3)`,
-    parse: integerIn('--size', 1, CLUSTER_SIZE_MAX),
-  },
-  {
-    flags: '--port-base <port>',
-    summary: 'port of server 1; the others use the next ports (default: any free ports)',
-    parse: integerIn('--port-base', 1, 65_535),
-  },
-  { flags: '--config <file>', type: 'file', summary: 'zkl-server configuration file for all servers' },
-  { flags: '--tls', summary: 'require TLS: creates certificates and a policy; later commands authenticate as ops' },
-  { flags: '--zookeeper', summary: 'also serve ZooKeeper clients, on the same ports' },
-] as const satisfies readonly OptionSpec[];
-
-const logsOptions = [
-  { flags: '--lines <n>', summary: 'number of lines (default: 40)', parse: integerIn('--lines', 1, 100_000) },
-  { flags: '--follow', summary: 'keep printing new lines until Ctrl-C' },
-] as const satisfies readonly OptionSpec[];
 
 /** The commands that run a cluster's processes on this machine. */
 export const clusterCommands: readonly CommandSpec[] = [
@@ -55,8 +33,45 @@ export const clusterCommands: readonly CommandSpec[] = [
       '.gitignore, unless it is one that you also use for other files. The options of a successful ' +
       'start are remembered. Another --config replaces the file, and `--config /dev/null` drops it.',
     examples: ['cluster start --size 5', 'cluster start --size 3 --port-base 7001', 'cluster start --tls'],
-    options: startOptions,
-    run: start,
+    options: [
+      {
+        flags: '--size <n>',
+        summary: `number of servers: 1 to ${CLUSTER_SIZE_MAX} (default: 3)`,
+        parse: integerIn('--size', 1, CLUSTER_SIZE_MAX),
+      },
+      {
+        flags: '--port-base <port>',
+        summary: 'port of server 1; the others use the next ports (default: any free ports)',
+        parse: integerIn('--port-base', 1, 65_535),
+      },
+      { flags: '--config <file>', type: 'file', summary: 'zkl-server configuration file for all servers' },
+      { flags: '--tls', summary: 'require TLS: creates certificates and a policy; later commands authenticate as ops' },
+      { flags: '--zookeeper', summary: 'also serve ZooKeeper clients, on the same ports' },
+    ],
+    run: async (context, _, options) => {
+      const { connection, output, signal } = context;
+      output.note(output.style.quiet('starting the servers and waiting until all of them are serving ...'));
+      const began = performance.now();
+      const cluster = await startProcessCluster({
+        folder: connection.settings.folder ?? (await connection.folder()),
+        size: options.size,
+        portBase: options.portBase,
+        configFile: options.config,
+        tls: options.tls === true,
+        policy: options.tls === true,
+        zookeeper: options.zookeeper === true,
+        signal,
+      });
+      // The servers must outlive this command, so use close(). Disposing would stop them.
+      try {
+        await connection.reset();
+        await showStarted(context, cluster, performance.now() - began);
+        if (options.config === undefined && cluster.configFile !== undefined)
+          output.note(spellHint(context, rememberedHint(cluster.configFile)));
+      } finally {
+        await cluster.close();
+      }
+    },
   }),
   {
     name: 'cluster status',
@@ -126,8 +141,19 @@ export const clusterCommands: readonly CommandSpec[] = [
     summary: "show a server's log",
     examples: ['cluster logs 2', 'cluster logs 2 --lines 200', 'cluster logs 2 --follow'],
     argTypes: ['server'],
-    options: logsOptions,
-    run: logs,
+    options: [
+      { flags: '--lines <n>', summary: 'number of lines (default: 40)', parse: integerIn('--lines', 1, 100_000) },
+      { flags: '--follow', summary: 'keep printing new lines until Ctrl-C' },
+    ],
+    run: async (context, [wanted = ''], options) => {
+      const { connection, output, signal } = context;
+      await using cluster = await connection.cluster();
+      const { logFile } = cluster.member(serverId(wanted));
+      const end = await sizeOf(logFile);
+      // Log lines are already JSON, so they are printed unchanged, with or without --json.
+      for (const { text } of await readLogTail(logFile, options.lines ?? 40)) output.raw(`${text}\n`);
+      if (options.follow === true) for await (const bytes of followLog(logFile, end, signal)) output.raw(bytes);
+    },
   }),
 ];
 
@@ -137,35 +163,6 @@ function noteOrigin({ output }: Context, { origin }: ProcessCluster): void {
   const servers =
     origin.pids.length === 0 ? '' : `; the servers with pids ${origin.pids.join(', ')} belong to the original`;
   output.note(`this directory is a copy of the cluster in ${origin.path}${servers}`);
-}
-
-async function start(
-  context: Context,
-  _: readonly string[],
-  options: OptionValues<typeof startOptions>,
-): Promise<void> {
-  const { connection, output, signal } = context;
-  output.note(output.style.quiet('starting the servers and waiting until all of them are serving ...'));
-  const began = performance.now();
-  const cluster = await startProcessCluster({
-    folder: connection.settings.folder ?? (await connection.folder()),
-    size: options.size,
-    portBase: options.portBase,
-    configFile: options.config,
-    tls: options.tls === true,
-    policy: options.tls === true,
-    zookeeper: options.zookeeper === true,
-    signal,
-  });
-  // The servers must outlive this command, so use close(). Disposing would stop them.
-  try {
-    await connection.reset();
-    await showStarted(context, cluster, performance.now() - began);
-    if (options.config === undefined && cluster.configFile !== undefined)
-      output.note(spellHint(context, rememberedHint(cluster.configFile)));
-  } finally {
-    await cluster.close();
-  }
 }
 
 async function showStarted(context: Context, cluster: ProcessCluster, elapsedMs: number): Promise<void> {
@@ -188,18 +185,4 @@ async function resize(context: Context, [wanted = '']: readonly string[]): Promi
   const { added, removed, memberList } = await cluster.resize(size, { signal, onStep });
   await unpinFrom(context, removed);
   showMembers(context, 'cluster resize', memberList, { added, removed });
-}
-
-async function logs(
-  context: Context,
-  [wanted = '']: readonly string[],
-  options: OptionValues<typeof logsOptions>,
-): Promise<void> {
-  const { connection, output, signal } = context;
-  await using cluster = await connection.cluster();
-  const { logFile } = cluster.member(serverId(wanted));
-  const end = await sizeOf(logFile);
-  // Log lines are already JSON, so they are printed unchanged, with or without --json.
-  for (const { text } of await readLogTail(logFile, options.lines ?? 40)) output.raw(`${text}\n`);
-  if (options.follow === true) for await (const bytes of followLog(logFile, end, signal)) output.raw(bytes);
 }

@@ -147,16 +147,12 @@ function showCatchUp({ output }: Context, caughtUp: CatchUp, originMs: number = 
   const { id, pid, ownLogEnd, target, hasMajority, answeredMs, caughtUpMs, status, bySnapshot } = caughtUp;
   const object = {
     ...{ command: 'cluster restart', server: id, pid, role: status.role, serving: status.serving, epoch: status.epoch },
-    ...{
-      ownLogEnd: ownLogEnd === undefined ? null : hexZxid(ownLogEnd),
-      target: target === undefined ? null : hexZxid(target),
-    },
-    ...{
-      applied: hexZxid(status.appliedZxid),
-      answeredMs: Math.round(answeredMs),
-      caughtUpMs: Math.round(caughtUpMs),
-      bySnapshot,
-    },
+    ownLogEnd: ownLogEnd === undefined ? null : hexZxid(ownLogEnd),
+    target: target === undefined ? null : hexZxid(target),
+    applied: hexZxid(status.appliedZxid),
+    answeredMs: Math.round(answeredMs),
+    caughtUpMs: Math.round(caughtUpMs),
+    bySnapshot,
   };
   output.answer(object, () => {
     const { style } = output;

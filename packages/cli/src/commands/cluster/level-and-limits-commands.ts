@@ -1,28 +1,8 @@
 import { type ClusterLevel, type LevelMember, type LevelPlan } from '@zkl/client-sdk';
 import { UsageError } from '../../output/explain-error.js';
-import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
-import type { OptionValues } from '../../framework/option-values.js';
+import { type CommandSpec, defineCommand } from '../../framework/command.js';
 import { callOptions, type Context } from '../../framework/context.js';
 import { integerIn } from '../../framework/arguments/option-parsers.js';
-
-const levelOptions = [
-  { flags: '--now', summary: 'raise the feature level as soon as all servers support it' },
-  { flags: '--hold', summary: 'keep the current feature level' },
-  { flags: '--release-hold', summary: 'return to the default: raise the feature level automatically' },
-] as const satisfies readonly OptionSpec[];
-
-const limitsOptions = [
-  {
-    flags: '--value-bytes-max <bytes>',
-    summary: "maximum size of a znode's data: 1 to 16,777,216",
-    parse: integerIn('--value-bytes-max', 1, 16_777_216),
-  },
-  {
-    flags: '--sessions-max <n>',
-    summary: 'maximum number of open sessions: 1 to 1,000,000',
-    parse: integerIn('--sessions-max', 1, 1_000_000),
-  },
-] as const satisfies readonly OptionSpec[];
 
 /** The commands for cluster-wide settings: the feature level and the limits. */
 export const levelCommands: readonly CommandSpec[] = [
@@ -37,8 +17,27 @@ export const levelCommands: readonly CommandSpec[] = [
       'keeps the current level until `--release-hold`.',
     examples: ['level', 'level --hold', 'level --now'],
     isWrite: true,
-    options: levelOptions,
-    run: level,
+    options: [
+      { flags: '--now', summary: 'raise the feature level as soon as all servers support it' },
+      { flags: '--hold', summary: 'keep the current feature level' },
+      { flags: '--release-hold', summary: 'return to the default: raise the feature level automatically' },
+    ],
+    run: async (context, _, options) => {
+      const plans = PLAN_OPTIONS.filter(([name]) => options[name] === true).map(([, plan]) => plan);
+      const [plan] = plans;
+      if (plans.length > 1)
+        throw new UsageError('these options cannot be combined', 'Use only one of --now, --hold, --release-hold.');
+      const { cluster } = await context.connection.client();
+      const call = callOptions(context);
+      const told = await (plan === undefined ? cluster.level(call) : cluster.planLevel(plan, call));
+      const found = await asLeaderTells(context, told);
+      const { members, risesInMs, ...facts } = found;
+      const object = {
+        ...{ command: 'level', ...facts, risesInMs: risesInMs ?? null },
+        members: members.map((member) => ({ ...member, version: member.version ?? null })),
+      };
+      context.output.answer(object, () => describeLevel(found).join('\n'));
+    },
   }),
   defineCommand({
     name: 'limits',
@@ -49,8 +48,32 @@ export const levelCommands: readonly CommandSpec[] = [
       'only when a new cluster is bootstrapped.',
     examples: ['limits', 'limits --value-bytes-max 2097152'],
     isWrite: true,
-    options: limitsOptions,
-    run: limits,
+    options: [
+      {
+        flags: '--value-bytes-max <bytes>',
+        summary: "maximum size of a znode's data: 1 to 16,777,216",
+        parse: integerIn('--value-bytes-max', 1, 16_777_216),
+      },
+      {
+        flags: '--sessions-max <n>',
+        summary: 'maximum number of open sessions: 1 to 1,000,000',
+        parse: integerIn('--sessions-max', 1, 1_000_000),
+      },
+    ],
+    run: async (context, _, options) => {
+      const { valueBytesMax, sessionsMax } = options;
+      const { cluster } = await context.connection.client();
+      const call = callOptions(context);
+      const isChange = valueBytesMax !== undefined || sessionsMax !== undefined;
+      const wanted = { ...(valueBytesMax && { valueBytesMax }), ...(sessionsMax && { sessionsMax }) };
+      const inForce = await (isChange ? cluster.setLimits(wanted, call) : cluster.limits(call));
+      context.output.answer({ command: 'limits', ...inForce }, () =>
+        [
+          `value-bytes-max  ${inForce.valueBytesMax.toLocaleString('en')}`,
+          `sessions-max     ${inForce.sessionsMax.toLocaleString('en')}`,
+        ].join('\n'),
+      );
+    },
   }),
 ];
 
@@ -59,27 +82,6 @@ const PLAN_OPTIONS = [
   ['hold', 'hold'],
   ['releaseHold', 'wait'],
 ] as const satisfies readonly (readonly [name: string, plan: LevelPlan])[];
-
-async function level(
-  context: Context,
-  _: readonly string[],
-  options: OptionValues<typeof levelOptions>,
-): Promise<void> {
-  const plans = PLAN_OPTIONS.filter(([name]) => options[name] === true).map(([, plan]) => plan);
-  const [plan] = plans;
-  if (plans.length > 1)
-    throw new UsageError('these options cannot be combined', 'Use only one of --now, --hold, --release-hold.');
-  const { cluster } = await context.connection.client();
-  const call = callOptions(context);
-  const told = await (plan === undefined ? cluster.level(call) : cluster.planLevel(plan, call));
-  const found = await asLeaderTells(context, told);
-  const { members, risesInMs, ...facts } = found;
-  const object = {
-    ...{ command: 'level', ...facts, risesInMs: risesInMs ?? null },
-    members: members.map((member) => ({ ...member, version: member.version ?? null })),
-  };
-  context.output.answer(object, () => describeLevel(found).join('\n'));
-}
 
 /** Only the leader knows when the level will be raised, so ask it if a follower responded. */
 async function asLeaderTells(context: Context, told: ClusterLevel): Promise<ClusterLevel> {
@@ -131,23 +133,4 @@ function problemOf({ serverId, connected, levelMax, version }: LevelMember, next
 function timeOf(ms: number): string {
   if (ms >= 60_000) return `${Math.round(ms / 60_000)} min`;
   return `${Math.ceil(ms / 1_000)} s`;
-}
-
-async function limits(
-  context: Context,
-  _: readonly string[],
-  options: OptionValues<typeof limitsOptions>,
-): Promise<void> {
-  const { valueBytesMax, sessionsMax } = options;
-  const { cluster } = await context.connection.client();
-  const call = callOptions(context);
-  const isChange = valueBytesMax !== undefined || sessionsMax !== undefined;
-  const wanted = { ...(valueBytesMax && { valueBytesMax }), ...(sessionsMax && { sessionsMax }) };
-  const inForce = await (isChange ? cluster.setLimits(wanted, call) : cluster.limits(call));
-  context.output.answer({ command: 'limits', ...inForce }, () =>
-    [
-      `value-bytes-max  ${inForce.valueBytesMax.toLocaleString('en')}`,
-      `sessions-max     ${inForce.sessionsMax.toLocaleString('en')}`,
-    ].join('\n'),
-  );
 }

@@ -1,14 +1,4 @@
-import { defineCommand, type CommandSpec, type OptionSpec } from '../../framework/command.js';
-
-const statusOptions = [
-  { flags: '--check', summary: 'exit with 1 if there is a problem, and list what could not be checked' },
-  {
-    flags: '--ignore <names>',
-    summary: 'leave out these problems, separated by commas',
-    parse: (text: string, previous: unknown): string[] => [...((previous as string[] | undefined) ?? []), text],
-  },
-  { flags: '--wait', summary: 'first wait until every member serves and has caught up, for up to 5 min or --timeout' },
-] as const satisfies readonly OptionSpec[];
+import { defineCommand, type CommandSpec } from '../../framework/command.js';
 
 export const statusCommand: CommandSpec = defineCommand({
   name: 'status',
@@ -24,7 +14,18 @@ export const statusCommand: CommandSpec = defineCommand({
     'leader, and 1 if none does. With --json, --check adds one line with the problems. In a ' +
     'rolling restart, use --wait before you stop the next server.',
   examples: ['status', 'status --check --ignore ZklLevelBehind', 'status --wait'],
-  options: statusOptions,
+  options: [
+    { flags: '--check', summary: 'exit with 1 if there is a problem, and list what could not be checked' },
+    {
+      flags: '--ignore <names>',
+      summary: 'leave out these problems, separated by commas',
+      parse: (text: string, previous: unknown): string[] => [...((previous as string[] | undefined) ?? []), text],
+    },
+    {
+      flags: '--wait',
+      summary: 'first wait until every member serves and has caught up, for up to 5 min or --timeout',
+    },
+  ],
   // Loaded on demand, so that the other commands do not pay for the rules and their texts.
   run: async (context, _, options) => (await import('./show-status.js')).showStatus(context, options),
 });

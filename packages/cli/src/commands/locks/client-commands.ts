@@ -52,11 +52,9 @@ function rowOf({ caller, address, ...usage }: ClientUsage): string[] {
   return [
     ...[escapeName(caller), escapeName(address) || (caller ? '' : '(embedded)')],
     ...[usage.connections, usage.sessions, usage.watches].map(String),
-    ...[
-      `${(usage.memoryBytes / 1_048_576).toFixed(1)} MiB`,
-      rate(usage.requestsPerSecond),
-      rate(usage.failuresPerSecond),
-    ],
+    `${(usage.memoryBytes / 1_048_576).toFixed(1)} MiB`,
+    rate(usage.requestsPerSecond),
+    rate(usage.failuresPerSecond),
     ...[String(usage.failures), String(usage.refusals), usage.serverIds.join(',')],
   ];
 }

@@ -35,15 +35,6 @@ const locksOptions = [
   limitOption('locks'),
 ] as const satisfies readonly OptionSpec[];
 
-const endOptions = [
-  { flags: '--caller <name>', summary: 'instead of an id: all current sessions of this caller' },
-  {
-    flags: '--address <ip>',
-    summary: 'all current sessions from this address, of any caller unless --caller is given',
-    parse: ipAddress,
-  },
-] as const satisfies readonly OptionSpec[];
-
 const PERMIT_NOTE = 'a waiter for a permit is a session with any number of calls; it queues again after each turn';
 
 /** The commands that show the sessions and locks of all clients. */
@@ -89,10 +80,40 @@ export const inspectCommands: readonly CommandSpec[] = [
       "lock's signal before the next waiter gets the lock. Ending a session does not stop the " +
       'process: a holder that ignores its signal keeps working. Stop the process, or check fencing ' +
       'tokens wherever it writes. A running client can open a new session and queue again.',
-    options: endOptions,
+    options: [
+      { flags: '--caller <name>', summary: 'instead of an id: all current sessions of this caller' },
+      {
+        flags: '--address <ip>',
+        summary: 'all current sessions from this address, of any caller unless --caller is given',
+        parse: ipAddress,
+      },
+    ],
     isWrite: true,
     unknownHint: 'The session may live on. Run the command again, and let it finish.',
-    run: endSession,
+    run: async (context, [text], options) => {
+      const { output } = context;
+      const { caller, address } = options;
+      if ((text === undefined) === ((caller ?? address) === undefined) || caller === '') {
+        const hint = 'Give an id that `sessions` prints, or a caller or address that `clients` prints.';
+        throw new UsageError('`sessions end` needs either a session id, or --caller NAME or --address IP', hint);
+      }
+      if (text === undefined) return endSessionsOf(context, { caller, address });
+      const id = sessionId(text);
+      const inspector = await inspectorOf(context);
+      let isAnnounced = false;
+      const onProgress = (expiresInMs: number): void => {
+        if (!isAnnounced) output.note(`waiting about ${formatSpan(expiresInMs)} for session ${hexZxid(id)} to expire`);
+        isAnnounced = true;
+      };
+      const { result: existed, elapsedMs } = await timed(() =>
+        inspector.endSession(id, { ...callOptions(context), onProgress }),
+      );
+      if (!existed) throw noSuchSession(id);
+      output.answer(
+        { command: 'sessions end', session: hexZxid(id), elapsedMs: Math.round(elapsedMs) },
+        () => `session ${hexZxid(id)} has ended: its ephemeral znodes and locks are removed`,
+      );
+    },
   }),
   clientsCommand,
 ];
@@ -185,35 +206,6 @@ async function oneSession(context: Context, id: bigint): Promise<void> {
       ...(hidden > 0 ? [`${countOf(hidden, 'ephemeral znode is', 'ephemeral znodes are')} not shown`] : []),
     ].join('\n');
   });
-}
-
-async function endSession(
-  context: Context,
-  [text]: readonly string[],
-  options: OptionValues<typeof endOptions>,
-): Promise<void> {
-  const { output } = context;
-  const { caller, address } = options;
-  if ((text === undefined) === ((caller ?? address) === undefined) || caller === '') {
-    const hint = 'Give an id that `sessions` prints, or a caller or address that `clients` prints.';
-    throw new UsageError('`sessions end` needs either a session id, or --caller NAME or --address IP', hint);
-  }
-  if (text === undefined) return endSessionsOf(context, { caller, address });
-  const id = sessionId(text);
-  const inspector = await inspectorOf(context);
-  let isAnnounced = false;
-  const onProgress = (expiresInMs: number): void => {
-    if (!isAnnounced) output.note(`waiting about ${formatSpan(expiresInMs)} for session ${hexZxid(id)} to expire`);
-    isAnnounced = true;
-  };
-  const { result: existed, elapsedMs } = await timed(() =>
-    inspector.endSession(id, { ...callOptions(context), onProgress }),
-  );
-  if (!existed) throw noSuchSession(id);
-  output.answer(
-    { command: 'sessions end', session: hexZxid(id), elapsedMs: Math.round(elapsedMs) },
-    () => `session ${hexZxid(id)} has ended: its ephemeral znodes and locks are removed`,
-  );
 }
 
 /** Fetches pages until there are no more, or `--limit` is reached. */

@@ -4,17 +4,8 @@ import { showLines } from '../../output/format-value.js';
 import { CommandError, UsageError } from '../../output/explain-error.js';
 import { newToken } from '../../secrets/new-token.js';
 import { warnIfInGit } from '../../secrets/warn-if-in-git.js';
-import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
-import type { OptionValues } from '../../framework/option-values.js';
+import { type CommandSpec, defineCommand } from '../../framework/command.js';
 import { callOptions, type Context } from '../../framework/context.js';
-
-const tokenOptions = [
-  {
-    flags: '--out <file>',
-    type: 'file',
-    summary: 'write the token to a new file that only you can read (default: print it)',
-  },
-] as const satisfies readonly OptionSpec[];
 
 /** The authentication commands. */
 export const authCommands: readonly CommandSpec[] = [
@@ -37,9 +28,33 @@ export const authCommands: readonly CommandSpec[] = [
       'This command does not contact a server. The token has 256 random bits. The policy stores ' +
       'only its SHA-256 hash, so the policy file is not a secret. The token is valid from when ' +
       'the servers load its entry until you remove the entry.',
-    options: tokenOptions,
+    options: [
+      {
+        flags: '--out <file>',
+        type: 'file',
+        summary: 'write the token to a new file that only you can read (default: print it)',
+      },
+    ],
     examples: ['auth token deploy --out deploy.token'],
-    run: makeToken,
+    run: async ({ output }, [caller = ''], options) => {
+      if (!/^[A-Za-z0-9][\w.-]{0,63}$/.test(caller) || caller === 'anyone') {
+        const hint =
+          'Use up to 64 characters from A-Z a-z 0-9 . _ -, starting with a letter or digit. "anyone" is reserved.';
+        throw new UsageError(`"${caller}" is not a valid caller name`, hint);
+      }
+      const file = options.out;
+      const { token, hash } = newToken();
+      // Quote names that YAML would parse as a number, boolean or null.
+      const key = /^(?:\d.*|true|false|null)$/i.test(caller) ? `"${caller}"` : caller;
+      const line = `${key}: { token: "${hash}" }`;
+      if (file !== undefined) await writeSecret(file, token);
+      const where = file === undefined ? `The token is shown only once:\n  ${token}` : `The token is in ${file}.`;
+      output.verbatim(
+        { command: 'auth token', caller, hash, line, ...(file === undefined ? { token } : { file }) },
+        () => `${where}\nPut this line under "callers:" in the policy:\n  ${line}`,
+      );
+      if (file !== undefined) warnIfInGit(output, file);
+    },
   }),
 ];
 
@@ -74,30 +89,6 @@ function rightsOf({ caller, grants, clusterRights, policyDigest, policyEnforced 
   if (clusterRights.length > 0) lines.push(`${clusterRights.join(' and ')} the cluster`);
   if (lines.length === 0) lines.push('no grants');
   return policyEnforced ? lines : [...lines, 'the policy is not enforced: every caller has full access'];
-}
-
-async function makeToken(
-  { output }: Context,
-  [caller = '']: readonly string[],
-  options: OptionValues<typeof tokenOptions>,
-): Promise<void> {
-  if (!/^[A-Za-z0-9][\w.-]{0,63}$/.test(caller) || caller === 'anyone') {
-    const hint =
-      'Use up to 64 characters from A-Z a-z 0-9 . _ -, starting with a letter or digit. "anyone" is reserved.';
-    throw new UsageError(`"${caller}" is not a valid caller name`, hint);
-  }
-  const file = options.out;
-  const { token, hash } = newToken();
-  // Quote names that YAML would parse as a number, boolean or null.
-  const key = /^(?:\d.*|true|false|null)$/i.test(caller) ? `"${caller}"` : caller;
-  const line = `${key}: { token: "${hash}" }`;
-  if (file !== undefined) await writeSecret(file, token);
-  const where = file === undefined ? `The token is shown only once:\n  ${token}` : `The token is in ${file}.`;
-  output.verbatim(
-    { command: 'auth token', caller, hash, line, ...(file === undefined ? { token } : { file }) },
-    () => `${where}\nPut this line under "callers:" in the policy:\n  ${line}`,
-  );
-  if (file !== undefined) warnIfInGit(output, file);
 }
 
 async function writeSecret(file: string, token: string): Promise<void> {

@@ -43,21 +43,6 @@ const signedFlags = [
   ...writeFlags(365),
 ] as const satisfies readonly OptionSpec[];
 
-const clusterFlags = [
-  {
-    flags: '--out <directory>',
-    type: 'directory',
-    summary: "output directory for the servers' files (default: secrets)",
-  },
-  {
-    flags: '--authority <directory>',
-    type: 'directory',
-    summary: 'directory of ca.key (default: authority, next to --out)',
-  },
-  daysFlag(365),
-  { flags: '--renew', summary: 'replace only the certificate and its key; keeps the old names if none are given' },
-] as const satisfies readonly OptionSpec[];
-
 /** The commands that make and show certificates. They need no server. */
 export const certCommands: readonly CommandSpec[] = [
   defineCommand({
@@ -94,7 +79,22 @@ export const certCommands: readonly CommandSpec[] = [
     summary: 'create a client certificate, and print its entry for the policy',
     examples: ['cert client billing'],
     options: signedFlags,
-    run: client,
+    run: async (context, [caller = ''], options) => {
+      if (!CALLER_NAME.test(caller) || caller === 'anyone') {
+        const hint = 'Use up to 64 letters, digits, dots, dashes and underscores. "anyone" is reserved.';
+        throw new UsageError(`${JSON.stringify(caller)} is not a valid caller name`, hint);
+      }
+      const name = `zkl:${caller}`;
+      const authority = await findAuthority(context, options);
+      const subject = { use: 'client', names: [name], fileName: caller } as const;
+      const files = await writeCertificate({ ...writeOptionsOf(options), authority, ...subject });
+      const line = `${caller}: { certificate: "${name}" }`;
+      context.output.verbatim(
+        { command: 'cert client', ...files, caFile: authority.certFile, line },
+        () => `${wrote(files, authority)}\nadd this line under "callers:" in the policy:\n  ${line}`,
+      );
+      warnIfInGit(context.output, files.keyFile);
+    },
   }),
   defineCommand({
     name: 'cert cluster',
@@ -106,8 +106,38 @@ export const certCommands: readonly CommandSpec[] = [
       'key is written to a separate directory, which servers do not need. If that directory ' +
       'already has a CA, it is reused.',
     examples: ['cert cluster db1.example db2.example db3.example localhost', 'cert cluster --renew'],
-    options: clusterFlags,
-    run: cluster,
+    options: [
+      {
+        flags: '--out <directory>',
+        type: 'directory',
+        summary: "output directory for the servers' files (default: secrets)",
+      },
+      {
+        flags: '--authority <directory>',
+        type: 'directory',
+        summary: 'directory of ca.key (default: authority, next to --out)',
+      },
+      daysFlag(365),
+      { flags: '--renew', summary: 'replace only the certificate and its key; keeps the old names if none are given' },
+    ],
+    run: async ({ output }, names, options) => {
+      const { out: directory = 'secrets', authority = join(directory, '..', 'authority'), days } = options;
+      const write = options.renew === true ? renewClusterCertificate : writeClusterSecrets;
+      const files = await write({ folder: directory, authorityFolder: authority, names, days });
+      const [certificate] = await describeCertificates(join(directory, 'server.pem'));
+      const facts = { names: certificate!.names, validUntil: certificate!.validUntil.toISOString() };
+      const authorityKeyFile = authorityFilesIn(authority).keyFile;
+      output.answer({ command: 'cert cluster', folder: resolve(directory), files, authorityKeyFile, ...facts }, () =>
+        [
+          `wrote into ${resolve(directory)}: ${files.join(', ')}`,
+          `the certificate covers ${facts.names.join(', ')}, and is valid until ${facts.validUntil.slice(0, 10)}`,
+        ].join('\n'),
+      );
+      output.note(
+        `keep ${authorityKeyFile} for --renew, and away from the servers: it can sign a certificate for any identity`,
+      );
+      warnIfInGit(output, resolve(directory, 'server.key'), authorityKeyFile);
+    },
   }),
   {
     name: 'cert show',
@@ -118,50 +148,6 @@ export const certCommands: readonly CommandSpec[] = [
     run: show,
   },
 ];
-
-async function client(
-  context: Context,
-  [caller = '']: readonly string[],
-  options: OptionValues<typeof signedFlags>,
-): Promise<void> {
-  if (!CALLER_NAME.test(caller) || caller === 'anyone') {
-    const hint = 'Use up to 64 letters, digits, dots, dashes and underscores. "anyone" is reserved.';
-    throw new UsageError(`${JSON.stringify(caller)} is not a valid caller name`, hint);
-  }
-  const name = `zkl:${caller}`;
-  const authority = await findAuthority(context, options);
-  const subject = { use: 'client', names: [name], fileName: caller } as const;
-  const files = await writeCertificate({ ...writeOptionsOf(options), authority, ...subject });
-  const line = `${caller}: { certificate: "${name}" }`;
-  context.output.verbatim(
-    { command: 'cert client', ...files, caFile: authority.certFile, line },
-    () => `${wrote(files, authority)}\nadd this line under "callers:" in the policy:\n  ${line}`,
-  );
-  warnIfInGit(context.output, files.keyFile);
-}
-
-async function cluster(
-  { output }: Context,
-  names: readonly string[],
-  options: OptionValues<typeof clusterFlags>,
-): Promise<void> {
-  const { out: directory = 'secrets', authority = join(directory, '..', 'authority'), days } = options;
-  const write = options.renew === true ? renewClusterCertificate : writeClusterSecrets;
-  const files = await write({ folder: directory, authorityFolder: authority, names, days });
-  const [certificate] = await describeCertificates(join(directory, 'server.pem'));
-  const facts = { names: certificate!.names, validUntil: certificate!.validUntil.toISOString() };
-  const authorityKeyFile = authorityFilesIn(authority).keyFile;
-  output.answer({ command: 'cert cluster', folder: resolve(directory), files, authorityKeyFile, ...facts }, () =>
-    [
-      `wrote into ${resolve(directory)}: ${files.join(', ')}`,
-      `the certificate covers ${facts.names.join(', ')}, and is valid until ${facts.validUntil.slice(0, 10)}`,
-    ].join('\n'),
-  );
-  output.note(
-    `keep ${authorityKeyFile} for --renew, and away from the servers: it can sign a certificate for any identity`,
-  );
-  warnIfInGit(output, resolve(directory, 'server.key'), authorityKeyFile);
-}
 
 async function show({ output }: Context, [file = '']: readonly string[]): Promise<void> {
   for (const { validFrom, validUntil, ...facts } of await describeCertificates(file)) {

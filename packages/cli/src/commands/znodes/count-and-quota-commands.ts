@@ -2,33 +2,10 @@ import type { Quota } from '@zkl/client-sdk';
 import { UsageError } from '../../output/explain-error.js';
 import { escapeName } from '../../output/format-value.js';
 import { countOf } from '../../output/stat.js';
-import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
+import { type CommandSpec, defineCommand } from '../../framework/command.js';
 import { answer, callOptions, timed } from '../../framework/context.js';
 import { integerIn } from '../../framework/arguments/option-parsers.js';
 import { attribution, readOptions, toReadOptions } from './register-commands.js';
-
-const quotaOptions = [
-  {
-    flags: '--count-soft <n>',
-    summary: "soft limit on znodes, including the subtree's root: servers log a warning above it",
-    parse: integerIn('--count-soft', 0, Number.MAX_SAFE_INTEGER),
-  },
-  {
-    flags: '--count-hard <n>',
-    summary: "hard limit on znodes, including the subtree's root: writes that exceed it are rejected",
-    parse: integerIn('--count-hard', 0, Number.MAX_SAFE_INTEGER),
-  },
-  {
-    flags: '--bytes-soft <n>',
-    summary: 'soft limit on bytes of data: servers log a warning above it',
-    parse: integerIn('--bytes-soft', 0, Number.MAX_SAFE_INTEGER),
-  },
-  {
-    flags: '--bytes-hard <n>',
-    summary: 'hard limit on bytes of data: writes that exceed it are rejected',
-    parse: integerIn('--bytes-hard', 0, Number.MAX_SAFE_INTEGER),
-  },
-] as const satisfies readonly OptionSpec[];
 
 const BOUNDS = ['countSoft', 'countHard', 'bytesSoft', 'bytesHard'] as const satisfies readonly (keyof Quota)[];
 
@@ -82,7 +59,28 @@ export const subtreeCommands: readonly CommandSpec[] = [
     examples: ['quota set /app --count-hard 1000 --bytes-soft 1000000'],
     argTypes: ['znode'],
     isWrite: true,
-    options: quotaOptions,
+    options: [
+      {
+        flags: '--count-soft <n>',
+        summary: "soft limit on znodes, including the subtree's root: servers log a warning above it",
+        parse: integerIn('--count-soft', 0, Number.MAX_SAFE_INTEGER),
+      },
+      {
+        flags: '--count-hard <n>',
+        summary: "hard limit on znodes, including the subtree's root: writes that exceed it are rejected",
+        parse: integerIn('--count-hard', 0, Number.MAX_SAFE_INTEGER),
+      },
+      {
+        flags: '--bytes-soft <n>',
+        summary: 'soft limit on bytes of data: servers log a warning above it',
+        parse: integerIn('--bytes-soft', 0, Number.MAX_SAFE_INTEGER),
+      },
+      {
+        flags: '--bytes-hard <n>',
+        summary: 'hard limit on bytes of data: writes that exceed it are rejected',
+        parse: integerIn('--bytes-hard', 0, Number.MAX_SAFE_INTEGER),
+      },
+    ],
     run: async (context, [path = ''], options) => {
       const client = await context.connection.client();
       const quota: Quota = Object.fromEntries(

@@ -1,7 +1,6 @@
 import { createReadStream } from 'node:fs';
 import { addAbortSignal, type Readable } from 'node:stream';
-import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
-import type { OptionValues } from '../../framework/option-values.js';
+import { type CommandSpec, defineCommand } from '../../framework/command.js';
 import { callOptions, type Context } from '../../framework/context.js';
 import { glob } from '../../framework/arguments/option-parsers.js';
 import { escapeName } from '../../output/format-value.js';
@@ -24,23 +23,6 @@ import { withSequences } from '../../transfer/sequence-counters.js';
 import { changed } from '../../transfer/write-changes.js';
 import { dropAcls, synchronizeOptions, type TransferOptions } from '../../transfer/transfer-options.js';
 
-const importOptions = [
-  { flags: '--from-file <file>', type: 'file', summary: 'read the export from this file' },
-  ...synchronizeOptions,
-  dropAcls,
-] as const satisfies readonly OptionSpec[];
-
-const applyOptions = [
-  ...synchronizeOptions,
-  { flags: '--text', summary: 'store text files as UTF-8 with LF, without a byte-order mark or a final newline' },
-  { flags: '--all', summary: 'include hidden files and editor backups, but not .git' },
-  {
-    flags: '--exclude <pattern>',
-    summary: 'leave out files of this name, or with a slash this path, and never prune their znodes; repeatable',
-    parse: (text: string, previous: readonly RegExp[] = []) => [...previous, ...excludePatterns(text)],
-  },
-] as const satisfies readonly OptionSpec[];
-
 /** `import` and `apply`, which make a subtree match an export or a directory. */
 export const importCommands: readonly CommandSpec[] = [
   defineCommand({
@@ -54,8 +36,26 @@ export const importCommands: readonly CommandSpec[] = [
       'says that it is not atomic, and can be repeated if it stops.',
     examples: ['import /app --from-file app.json', 'import /app --from-file app.json --prune --dry-run'],
     isWrite: true,
-    options: importOptions,
-    run: (context, [path = ''], options) => importExport(context, path, options),
+    options: [
+      { flags: '--from-file <file>', type: 'file', summary: 'read the export from this file' },
+      ...synchronizeOptions,
+      dropAcls,
+    ],
+    run: async (context, [root = ''], options) => {
+      const beganMs = performance.now();
+      const file = options.fromFile === '-' ? undefined : options.fromFile;
+      if (file === undefined && (context.shell || (process.stdin.isTTY && options.fromFile === undefined))) {
+        const outside = context.shell ? '' : ', or redirect it: zkl import /app < app.json';
+        throw new UsageError('there is no export to read', `Name its file with --from-file${outside}.`);
+      }
+      const valueBytesMax = await prepare(context, root);
+      const name = file ?? 'standard input';
+      const onProgress = progress(context.output, (count) => `checked ${count} znodes of ${escapeName(name)}`);
+      const input = addAbortSignal(context.signal, file === undefined ? process.stdin : createReadStream(file));
+      using source = await readExport(chunksOf(input, name), { name, root, valueBytesMax, onProgress });
+      const result = { command: 'import', path: root };
+      return await synchronize(context, { source, root, result, options, beganMs, notes: [] });
+    },
   }),
   defineCommand({
     name: 'apply',
@@ -69,30 +69,40 @@ export const importCommands: readonly CommandSpec[] = [
       'comparison. Up to 512 changes and 4 MiB are one transaction.',
     examples: ['apply config /app --dry-run', 'apply config /app --prune --text'],
     isWrite: true,
-    options: applyOptions,
-    run: (context, [directory = '', path = ''], options) => applyDirectory(context, directory, path, options),
+    options: [
+      ...synchronizeOptions,
+      { flags: '--text', summary: 'store text files as UTF-8 with LF, without a byte-order mark or a final newline' },
+      { flags: '--all', summary: 'include hidden files and editor backups, but not .git' },
+      {
+        flags: '--exclude <pattern>',
+        summary: 'leave out files of this name, or with a slash this path, and never prune their znodes; repeatable',
+        parse: (text: string, previous: readonly RegExp[] = []) => [...previous, ...excludePatterns(text)],
+      },
+    ],
+    run: async (context, [directory = '', root = ''], options) => {
+      const beganMs = performance.now();
+      const filter = { all: options.all === true, exclude: options.exclude ?? [] };
+      const remarks: Partial<Record<Remark, Examples>> = {};
+      using source = await readDirectory(directory, {
+        ...{ root, ...filter, text: options.text === true, signal: context.signal },
+        valueBytesMax: await prepare(context, root),
+        onRemark: (remark, file) => (remarks[remark] ??= new Examples()).add(file),
+      });
+      const { gitIgnored, ...others } = remarks;
+      if (gitIgnored !== undefined && options.strict !== false) {
+        const problem = `git ignores ${gitIgnored.describe('file')}, which may hold secrets`;
+        const hint = 'Leave such files out with --exclude, or add them to git. To store them anyway, add --no-strict.';
+        throw invalidInput(directory, problem, hint);
+      }
+      const notes = Object.entries(others).map(([remark, files]) =>
+        describeRemark(remark as keyof typeof others, files),
+      );
+      const result = { command: 'apply', directory, path: root };
+      const isProtected = (path: string): boolean => isSkipped(path, filter);
+      return await synchronize(context, { source, root, result, options, beganMs, notes, isProtected });
+    },
   }),
 ];
-
-async function importExport(
-  context: Context,
-  root: string,
-  options: OptionValues<typeof importOptions>,
-): Promise<number> {
-  const beganMs = performance.now();
-  const file = options.fromFile === '-' ? undefined : options.fromFile;
-  if (file === undefined && (context.shell || (process.stdin.isTTY && options.fromFile === undefined))) {
-    const outside = context.shell ? '' : ', or redirect it: zkl import /app < app.json';
-    throw new UsageError('there is no export to read', `Name its file with --from-file${outside}.`);
-  }
-  const valueBytesMax = await prepare(context, root);
-  const name = file ?? 'standard input';
-  const onProgress = progress(context.output, (count) => `checked ${count} znodes of ${escapeName(name)}`);
-  const input = addAbortSignal(context.signal, file === undefined ? process.stdin : createReadStream(file));
-  using source = await readExport(chunksOf(input, name), { name, root, valueBytesMax, onProgress });
-  const result = { command: 'import', path: root };
-  return await synchronize(context, { source, root, result, options, beganMs, notes: [] });
-}
 
 async function* chunksOf(input: Readable, name: string): AsyncGenerator<Uint8Array> {
   try {
@@ -102,32 +112,6 @@ async function* chunksOf(input: Readable, name: string): AsyncGenerator<Uint8Arr
     if (kind === 'AbortError') throw error;
     throw invalidInput(name, `cannot be read: ${message}`, 'Check the path. For a directory of files, use `apply`.');
   }
-}
-
-async function applyDirectory(
-  context: Context,
-  directory: string,
-  root: string,
-  options: OptionValues<typeof applyOptions>,
-): Promise<number> {
-  const beganMs = performance.now();
-  const filter = { all: options.all === true, exclude: options.exclude ?? [] };
-  const remarks: Partial<Record<Remark, Examples>> = {};
-  using source = await readDirectory(directory, {
-    ...{ root, ...filter, text: options.text === true, signal: context.signal },
-    valueBytesMax: await prepare(context, root),
-    onRemark: (remark, file) => (remarks[remark] ??= new Examples()).add(file),
-  });
-  const { gitIgnored, ...others } = remarks;
-  if (gitIgnored !== undefined && options.strict !== false) {
-    const problem = `git ignores ${gitIgnored.describe('file')}, which may hold secrets`;
-    const hint = 'Leave such files out with --exclude, or add them to git. To store them anyway, add --no-strict.';
-    throw invalidInput(directory, problem, hint);
-  }
-  const notes = Object.entries(others).map(([remark, files]) => describeRemark(remark as keyof typeof others, files));
-  const result = { command: 'apply', directory, path: root };
-  const isProtected = (path: string): boolean => isSkipped(path, filter);
-  return await synchronize(context, { source, root, result, options, beganMs, notes, isProtected });
 }
 
 /** As in .gitignore, a pattern matches at any depth unless it has a slash before its end. */

@@ -1,32 +1,7 @@
-import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
+import { type CommandSpec, defineCommand } from '../../framework/command.js';
 import { integerIn } from '../../framework/arguments/option-parsers.js';
 import { dropAcls } from '../../transfer/transfer-options.js';
 import { limitHeapGrowth } from './limit-heap-growth.js';
-
-const undoOptions = [
-  {
-    flags: '--at <zxid|time>',
-    summary: 'take back the writes after this zxid or time; default: ask, or go back to the state in a backup file',
-  },
-  { flags: '--to <zxid|time>', summary: 'take back only the writes up to this one, while others keep writing' },
-  {
-    flags: '--by <client>',
-    summary: "take back only this client's writes since --at, while others keep writing; commas separate several",
-  },
-  {
-    flags: '--from <backup>',
-    type: 'file',
-    summary: 'take the earlier state from a backup file, a directory of `backup follow`, or a copy of a data directory',
-  },
-  {
-    flags: '--limit <n>',
-    parse: integerIn('--limit', 1, 10_000),
-    summary: 'list this many changes, also repeated ones (default: 20)',
-  },
-  { flags: '--dry-run', summary: 'print the differences, and change nothing' },
-  { flags: '--hide-values', summary: 'print only the paths of the differences, as for secrets' },
-  { ...dropAcls, summary: 'restore znodes that had a ZooKeeper ACL, although they will have none' },
-] as const satisfies readonly OptionSpec[];
 
 /** `undo`: takes back the writes that the user names. */
 export const undoCommand: CommandSpec = defineCommand({
@@ -47,7 +22,31 @@ export const undoCommand: CommandSpec = defineCommand({
     'undo /app --from followed --at 2026-03-14T09:30Z',
   ],
   isWrite: true,
-  options: undoOptions,
+  options: [
+    {
+      flags: '--at <zxid|time>',
+      summary: 'take back the writes after this zxid or time; default: ask, or go back to the state in a backup file',
+    },
+    { flags: '--to <zxid|time>', summary: 'take back only the writes up to this one, while others keep writing' },
+    {
+      flags: '--by <client>',
+      summary: "take back only this client's writes since --at, while others keep writing; commas separate several",
+    },
+    {
+      flags: '--from <backup>',
+      type: 'file',
+      summary:
+        'take the earlier state from a backup file, a directory of `backup follow`, or a copy of a data directory',
+    },
+    {
+      flags: '--limit <n>',
+      parse: integerIn('--limit', 1, 10_000),
+      summary: 'list this many changes, also repeated ones (default: 20)',
+    },
+    { flags: '--dry-run', summary: 'print the differences, and change nothing' },
+    { flags: '--hide-values', summary: 'print only the paths of the differences, as for secrets' },
+    { ...dropAcls, summary: 'restore znodes that had a ZooKeeper ACL, although they will have none' },
+  ],
   run: async (context, [path = ''], options) => {
     using _limit = limitHeapGrowth(20);
     return await (await import('../../undo/run-undo.js')).runUndo(context, path, options);
