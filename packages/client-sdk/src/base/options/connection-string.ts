@@ -28,6 +28,9 @@ const QUERY = new Map<string, Kind>(
   } satisfies Record<Exclude<keyof ClientOptions, 'endpoints' | 'chroot' | 'credentials' | 'name' | 'logger'>, Kind>),
 );
 
+/** The options that the query of a connection string can set. */
+export const QUERY_NAMES: readonly string[] = [...QUERY.keys()];
+
 /** Matches a comma that starts another server, as opposed to a comma within the chroot. */
 const NEXT_SERVER = /,(?=\s*(?:\[[0-9a-fA-F:.]+\]|[^[\]:/,\s]+):\d{1,5}\s*(?:[,/]|$))/;
 
@@ -115,7 +118,7 @@ function parseQuery(query: string): Record<string, number | boolean> {
       const isQuoted = value !== '' && !query.includes('@') && !mayHoldSecret(name);
       throw badArguments(
         `The connection string has the unknown option ${isQuoted ? describeValue(name) : `at position ${Object.keys(options).length + 1}`}`,
-        `Valid options: ${[...QUERY.keys()].join(', ')}`,
+        `Valid options: ${QUERY_NAMES.join(', ')}`,
       );
     }
     if (Object.hasOwn(options, name)) throw badArguments(`The connection string has the option ${name} twice`);

@@ -9,7 +9,7 @@ import { TokenSource } from '../../transport/credentials/token-source.js';
 import type { ClientObserver } from './client-observer.js';
 import { CLIENT_BOUNDS, type ClientBounds } from '../../base/options/client-bounds.js';
 import type { ClientOptions } from '../../base/api/client-options.js';
-import { parseConnectionString } from '../../base/options/connection-string.js';
+import { parseConnectionString, QUERY_NAMES } from '../../base/options/connection-string.js';
 import { requirePath } from '../../base/options/path.js';
 import { badArguments, flag, onlyKnown, describeValue, integerOption } from '../../base/options/validate.js';
 import { Diagnostics, type DefaultWarning } from './background-diagnostics.js';
@@ -64,27 +64,7 @@ export interface ResolvedOptions {
 }
 
 /** The names of all options. */
-const NAMES = [
-  'endpoints',
-  'timeoutMs',
-  'attemptTimeoutMs',
-  'sessionTimeoutMs',
-  'drainTimeoutMs',
-  'server',
-  'discover',
-  'leaderAfterCalls',
-  'monotonicReads',
-  'writesInFlightMax',
-  'writesQueuedMax',
-  'readsInFlightMax',
-  'readsQueuedMax',
-  'messageBytesMax',
-  'stream',
-  'chroot',
-  'name',
-  'credentials',
-  'logger',
-] as const satisfies readonly (keyof ClientOptions)[];
+const NAMES = ['endpoints', ...QUERY_NAMES, 'chroot', 'name', 'credentials', 'logger'];
 
 /** The settings that differ between platforms. */
 export interface ClientSurroundings {
@@ -111,7 +91,7 @@ export function resolveOptions(input: unknown, surroundings: ClientSurroundings)
     throw badArguments('createClient needs a connection string or options', "Example: 'zkl://127.0.0.1:7001'");
   }
   onlyKnown('createClient', given, NAMES);
-  const options = given as Partial<Record<(typeof NAMES)[number], unknown>>;
+  const options = given as Partial<Record<keyof ClientOptions, unknown>>;
   const server = options.server === undefined ? undefined : requireServerId('server', options.server);
   const discover = flag('discover', options.discover, surroundings.discover);
   if (server !== undefined && !discover) {

@@ -137,8 +137,7 @@ export function ReviewDialog({ path, znode, proposal, format, draftText, onWritt
       {proposal.source !== 'draft' && draftText && <p class="notice">This write discards your unsaved draft.</p>}
       {problem !== undefined && (
         <p class="notice">
-          The new value is not valid {format}
-          {problem.line !== undefined && `, in line ${problem.line}`}: {escapeControls(problem.reason)}
+          The new value is not valid {format}, in line {problem.line}: {escapeControls(problem.reason)}
         </p>
       )}
       {(reviewed !== undefined || data !== null) && (
