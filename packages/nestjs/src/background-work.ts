@@ -5,7 +5,7 @@ import { diagnosticsOf, Drain, drainOf, Work } from '@zkl/client-sdk/internal';
 import { findJobs, type Job } from './find-scheduled-jobs.js';
 import { Leaderships } from './leaderships.js';
 import { whenDestroyed, type Lifecycle } from './lifecycle.js';
-import { Providers, type Decorated } from './provider-discovery.js';
+import { nameOf, Providers, type Decorated } from './provider-discovery.js';
 import { reportUnfinishedStart } from './stalled-startup-warning.js';
 import { LEADERSHIP } from './while-leading.js';
 
@@ -43,8 +43,7 @@ export class BackgroundWork implements OnApplicationBootstrap, OnModuleDestroy {
     const providers = new Providers(this.#discovery);
     const jobs = findJobs(providers, this.#cronJobs);
     const elections = providers.methodsWith<string>(LEADERSHIP, '@WhileLeading');
-    const methods = [...jobs.map(({ source }) => source), ...elections];
-    const names = methods.map(({ instance, key }) => `${instance.constructor.name}.${key}`);
+    const names = [...jobs.map(({ source }) => source), ...elections].map(nameOf);
     this.#cancelReport?.();
     if (names.length > 0) this.#cancelReport = reportUnfinishedStart(names);
     this.#lifecycle.set(this, { start: () => this.#start(jobs, elections), stop: () => this.#stop() });

@@ -1,5 +1,5 @@
-/** The decorators at their edges: nested calls, provider scopes, and application shutdown. */
-import { Injectable, Logger, Module, Scope, type INestApplicationContext, type Provider } from '@nestjs/common';
+/** The decorators at their edges: nested calls and application shutdown. */
+import { Injectable, Module, type INestApplicationContext, type Provider } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { Interval } from '@nestjs/schedule';
 import type { Client } from '@zkl/client-sdk';
@@ -68,19 +68,6 @@ describe('@WhileLeading', () => {
     await expect.poll(() => events).toEqual(['started']);
     await app.close();
     expect(events).toEqual(['started', 'aborted', 'destroyed Mailer']);
-  });
-
-  it.each(['REQUEST', 'TRANSIENT'] as const)('is ignored with a warning in scope %s', async (scope) => {
-    @Injectable({ scope: Scope[scope] })
-    class Scoped {
-      @WhileLeading('scoped')
-      send(): void {}
-    }
-    const warn = vi.spyOn(Logger.prototype, 'warn');
-    const session = vi.spyOn(client, 'session');
-    await (await start(Scoped)).close();
-    expect(warn).toHaveBeenCalledWith(expect.stringContaining('@WhileLeading is ignored, because Scoped'));
-    expect(session).not.toHaveBeenCalled();
   });
 });
 

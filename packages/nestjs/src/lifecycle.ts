@@ -3,9 +3,11 @@
  * modules by descending distance from the root module, global ones first, and destroy them in the
  * opposite order. This file contains all that depends on that order.
  */
-import { Logger, Module, type OnApplicationBootstrap, type OnModuleDestroy } from '@nestjs/common';
-import { ModulesContainer } from '@nestjs/core';
-import type { Wrapper } from './provider-discovery.js';
+import { Module, type OnApplicationBootstrap, type OnModuleDestroy } from '@nestjs/common';
+import { DiscoveryService, ModulesContainer } from '@nestjs/core';
+import { Providers, type Wrapper } from './provider-discovery.js';
+import { SCHEDULES } from './scheduled.js';
+import { LEADERSHIP } from './while-leading.js';
 
 /** Work that runs only while the whole application does. */
 interface Service {
@@ -16,8 +18,10 @@ interface Service {
 /** Starts services after every other module's start hooks, and stops them before any other hook. */
 export class Lifecycle implements OnApplicationBootstrap, OnModuleDestroy {
   readonly #services: Map<object, Service> = new Map();
+  readonly #modules: ModulesContainer;
 
   constructor(modules: ModulesContainer) {
+    this.#modules = modules;
     // Nest computes the distances before it creates providers, and sorts by them afterwards.
     for (const module of modules.values()) if (module.metatype === LifecycleModule) module.distance = -1;
   }
@@ -29,16 +33,21 @@ export class Lifecycle implements OnApplicationBootstrap, OnModuleDestroy {
 
   onApplicationBootstrap(): void {
     // The module sets its service in a hook, and Nest calls no hooks in request scope.
-    if (this.#services.size === 0)
-      new Logger('ZklModule').warn(
-        '@Scheduled and @WhileLeading are ignored, because the options of ZklModule are request-scoped. Inject only singletons in forRootAsync',
-      );
+    if (this.#services.size === 0) refuseBackgroundWork(new Providers(new DiscoveryService(this.#modules)));
     for (const service of this.#services.values()) service.start();
   }
 
   async onModuleDestroy(): Promise<void> {
     await Promise.all([...this.#services.values()].map((service) => service.stop()));
   }
+}
+
+function refuseBackgroundWork(providers: Providers): void {
+  const names = [SCHEDULES, LEADERSHIP].flatMap((key) => providers.namesWith(key));
+  if (names.length > 0)
+    throw new Error(
+      `${names.join(', ')} would never run, because the options of ZklModule are request-scoped. Inject only singletons in forRootAsync`,
+    );
 }
 
 /** Separate from `ZklModule`, whose client must be closed after the hooks of other modules. */

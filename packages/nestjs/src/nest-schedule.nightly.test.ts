@@ -199,9 +199,9 @@ describe.each([
     const Tasks = tasksOf(scheduler, 'job');
     Injectable({ scope: Scope.REQUEST })(Tasks);
     const factory = { provide: Tasks, scope: Scope.REQUEST, useFactory: () => new Tasks() };
-    await start({ imports: [scheduler.module], providers: [form === 'class' ? Tasks : factory] });
+    const started = start({ imports: [scheduler.module], providers: [form === 'class' ? Tasks : factory] });
+    await (isZkl ? expect(started).rejects.toThrow('would never run TasksService.run') : started);
     expect(await scheduler.hasStarted()).toBe(false);
-    expect(scheduler.warnings().includes('TasksService')).toBe(isZkl || form === 'class');
   });
 
   it('continues after a provider has called its own onModuleDestroy', async () => {
@@ -221,13 +221,4 @@ it.each([{}, { cronJobs: true }])("reports ScheduleModule's switch, unless ours 
   const imports = [scheduler.module, ScheduleModule.forRoot({ cronJobs: false })];
   await (await STARTS.context(moduleOf({ imports, providers: [tasksOf(scheduler, 'job')] }))).close();
   expect(scheduler.warnings().includes('cronJobs')).toBe(!('cronJobs' in options));
-});
-
-it('reports options whose factory is request-scoped', async () => {
-  using scheduler = schedulerOf(true);
-  const providers = [{ provide: 'tenant', scope: Scope.REQUEST, useFactory: () => 'a' }];
-  const tenants = moduleOf({ providers, exports: ['tenant'] });
-  const imports = [ZklModule.forRootAsync({ imports: [tenants], inject: ['tenant'], useFactory: () => ({}) })];
-  await (await STARTS.context(moduleOf({ imports, providers: [tasksOf(scheduler, 'job')] }))).close();
-  expect(scheduler.warnings()).toContain('forRootAsync');
 });

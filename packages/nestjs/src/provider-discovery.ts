@@ -1,4 +1,3 @@
-import { Logger } from '@nestjs/common';
 import { MetadataScanner, type DiscoveryService } from '@nestjs/core';
 import type { AnyMethod } from './wrap-method.js';
 
@@ -36,16 +35,29 @@ export class Providers {
     return [...this.#singletons].find(([, wrapper]) => wrapper.token === token)?.[0];
   }
 
-  /** The singletons' methods that have this metadata. Those of other scopes cause a warning. */
+  /** The methods that have this metadata. @throws if one is not that of a singleton. */
   methodsWith<T>(metadataKey: string, decorator: string): Decorated<T>[] {
-    const find = (instances: Map<object, Wrapper>) =>
-      [...instances].flatMap(([instance, wrapper]) => methodsOf<T>(instance, wrapper, metadataKey));
-    for (const { instance, key } of find(this.#placeholders))
-      new Logger('ZklModule').warn(
-        `${key}: ${decorator} is ignored, because ${instance.constructor.name} is request-scoped or transient. Move the method to a singleton provider`,
+    const scoped = methodsIn(this.#placeholders, metadataKey).map(nameOf);
+    if (scoped.length > 0)
+      throw new Error(
+        `${decorator} would never run ${scoped.join(', ')}, because the provider, or one that it injects, is request-scoped or transient. Move the method to a singleton provider`,
       );
-    return find(this.#singletons);
+    return methodsIn<T>(this.#singletons, metadataKey);
   }
+
+  /** The names of the methods that have this metadata, in any scope. */
+  namesWith(metadataKey: string): string[] {
+    return [this.#singletons, this.#placeholders].flatMap((each) => methodsIn(each, metadataKey)).map(nameOf);
+  }
+}
+
+/** `Class.method`. */
+export function nameOf({ instance, key }: Decorated<unknown>): string {
+  return `${instance.constructor.name}.${key}`;
+}
+
+function methodsIn<T>(instances: Map<object, Wrapper>, metadataKey: string): Decorated<T>[] {
+  return [...instances].flatMap(([instance, wrapper]) => methodsOf<T>(instance, wrapper, metadataKey));
 }
 
 /** A factory has no placeholder. Only its token can tell the class that it will return. */

@@ -1,4 +1,4 @@
-import { Injectable, Logger, Module, Scope, type Provider } from '@nestjs/common';
+import { Injectable, Module, type Provider } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { CronExpression } from '@nestjs/schedule';
 import { Schedules, type Client } from '@zkl/client-sdk';
@@ -109,15 +109,4 @@ it('refuses what it cannot run as written', async () => {
     purge(_days = 30): void {}
   }
   await expect(start(Both)).rejects.toThrow('Both.run has both @Scheduled and @OnlyOne');
-});
-
-it('is ignored with a warning in a request-scoped provider', async () => {
-  @Injectable({ scope: Scope.REQUEST })
-  class Scoped {
-    @Scheduled(RARELY)
-    run(): void {}
-  }
-  const logged = vi.spyOn(Logger.prototype, 'warn');
-  await start(Scoped);
-  expect(logged).toHaveBeenCalledWith(expect.stringContaining('@Scheduled is ignored, because Scoped'));
 });

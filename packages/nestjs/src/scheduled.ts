@@ -28,7 +28,7 @@ export type JobDefinition = ScheduledOptions & Pick<ScheduleOptions, 'cron'>;
  *
  * The job is named `Class.method` unless you pass `name`. Renaming either starts a new job, and
  * leaves the old one overdue until you remove it. The application does not start if two jobs have
- * the same name. The provider must be a singleton.
+ * the same name, or if the provider is not a singleton.
  *
  * @param cron - An expression with five or six fields, such as a `CronExpression` constant.
  * @throws {@link BadArgumentsError} for an invalid name, expression, zone or option.

@@ -14,7 +14,7 @@ export const LEADERSHIP = 'zkl:leadership';
  * has returned. If the method throws, another instance takes over.
  *
  * At shutdown the signal is aborted before the provider's `onModuleDestroy` is called. The provider
- * must be a singleton: in request or transient scope, the decorator is ignored with a warning.
+ * must be a singleton, or the application does not start.
  *
  * @param name - The name of the election, which is stored at `/leaders/<name>`.
  *
