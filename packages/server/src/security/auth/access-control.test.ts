@@ -51,6 +51,8 @@ it.each([
   ['127.0.0.1', ['credentials_do_not_count'], false, 'callers: { a: { subject: a } }'],
   ['*', [], true, undefined],
   ['0.0.0.0', ['credentials_do_not_count'], false, POLICY],
+  ['0.0.0.0', [], false, 'grants: [{ to: anyone, path: /, allow: read }]'],
+  ['0.0.0.0', ['credentials_do_not_count', 'credentials_do_not_count'], false, 'callers: { a: { subject: a } }'],
   ['0.0.0.0', ['open_to_everybody', 'credentials_do_not_count'], true, TRIAL],
 ])('on %s without TLS it says %j', (host, events: string[], isOpen, policy) => {
   const { control, log } = controlOf(policy, { host, requirePolicy: policy !== undefined });

@@ -79,7 +79,7 @@ export function logWarnings(logger: Logger, options: ServerOptions, { enforce, o
 
 function unusableCredentials({ host, tls, auth }: ServerOptions, owners: PolicyContent['owners']): string[] {
   const unusable = [
-    auth.policyFile !== undefined &&
+    owners.token.size + owners.subject.size > 0 &&
       tls.mode === 'off' &&
       !isLoopback(host) &&
       'bearer tokens from other machines are rejected without TLS: set tls.mode',
