@@ -168,13 +168,12 @@ describe('rm', () => {
     expect(await below('/slip/')).toEqual(['/slip/a', '/slip/a/x']);
   });
 
-  test('`delete -R` warns that it deleted ephemeral znodes', async () => {
+  test('`delete -R` also deletes ephemeral znodes that belong to no lock', async () => {
     await create('/live', '/live/workers');
     await using session = await client.session();
     await session.create('/live/workers/w1', null, { mode: 'ephemeral' });
-    const { code, stderr } = await one('delete', '-R', '/live');
-    expect(code).toBe(0);
-    expect(stderr).toMatch(/ 1 ephemeral znode .*\/live\/workers\/w1/);
+    expect(await one('delete', '-R', '/live')).toMatchObject({ code: 0, stderr: '' });
+    expect(await client.exists('/live/workers/w1')).toBeUndefined();
   });
 });
 

@@ -228,7 +228,7 @@ describe.skipIf(!hasChromium)("the console's value page", () => {
     expect((await client.quota('/app')).quota).toEqual({ countHard: 1_000 });
   });
 
-  it("the console warns before it deletes a lock holder's znode, and deletes its subtree only once it is gone", async () => {
+  it("the console refuses to delete a lock holder's znode, and deletes its subtree only once it is gone", async () => {
     await using cleanup = new Cleanup();
     const { baseUrl, client } = await startConsole(cleanup);
     await createAll(client, { '/locks/orders': null });
@@ -236,10 +236,8 @@ describe.skipIf(!hasChromium)("the console's value page", () => {
     const holder = await session.create('/locks/orders/lock-', null, { mode: 'ephemeralSequential' });
     const page = await open(baseUrl, `#/tree${holder.path}`);
     await button(page, 'Delete').click();
-    await expectText(dialog(page), 'two holders at once');
-    expect(await dialog(page).getByRole('link').getAttribute('href')).toBe(
-      `#/sessions/0x${holder.stat.ephemeralOwner.toString(16)}`,
-    );
+    await expectText(dialog(page), 'The lock /locks/orders is held');
+    expect(await button(dialog(page), 'Delete').isDisabled()).toBe(true);
     await expectAccessible(page);
     await screenshot(page, 'value-delete-holder');
     await page.keyboard.press('Escape');

@@ -37,7 +37,7 @@ export { errorPartsOf } from './transport/errors/error-parts.js';
 export { VALUE_BYTES_LIMIT_MAX } from '@zkl/wire';
 export { deferredCloseOf } from './recipes/internal/internals-of.js';
 export { clientVariable } from './environment.js';
-export { findHeldLock } from './inspect/find-held-lock.js';
+export { findHeldLock, type Deletion } from './inspect/find-held-lock.js';
 // `internal.ts` has these too. With them here, a command loads one entry instead of two.
 export { redactText } from './base/redaction/error-text.js';
 export { hasEnded } from './engine/work/run-user-function.js';

@@ -1,4 +1,5 @@
-/** What a subtree has that running clients depend on, before a tool deletes or moves it. */
+/** Finds the held lock that a tool would break by deleting or moving znodes. */
+import { parseEntryName } from '@zkl/wire/internal';
 import type { CallOptions } from '../base/api/call-options.js';
 import { isZklError } from '../base/api/zkl-error.js';
 import { joinSignals } from '../base/signals/join-signals.js';
@@ -10,27 +11,54 @@ import type { LockInfo } from './session-types.js';
 const SEARCH_TIMEOUT_MS = 2_000;
 const LISTINGS_MAX = 32;
 
+/** A znode that is about to be deleted. */
+export interface Deletion {
+  readonly path: string;
+  readonly isRecursive: boolean;
+}
+
 /**
- * Looks in the subtrees for a held lock, permit or leadership, or a waiter that may be about to
- * take a free permit. A lock that is acquired after this call is missed, and so are those that the
- * caller may not read.
- *
- * @returns One such lock, and some of the subtrees' ephemeral znodes.
+ * Finds a lock, permit or leadership that would lose a holder, or a waiter that may be about to
+ * take over. A lock that is acquired after this call is missed, and so are those that the caller
+ * may not read.
  */
 export async function findHeldLock(
   client: Client,
-  paths: readonly string[],
+  deletions: readonly Deletion[],
   options: CallOptions = {},
-): Promise<{ readonly lock?: LockInfo; readonly ephemerals: readonly string[] }> {
-  if (paths.length === 0) return { ephemerals: [] };
-  // A server lists the locks from its own state, which this read brings up to date.
-  await client.exists(paths[0]!, options).catch(unlessForbidden);
-  const { ephemerals, redlockParents } = await searchTop(client, paths, options.signal);
-  for (const path of [...paths, ...redlockParents]) {
-    const lock = await firstHeldLock(client, path, options).catch(unlessForbidden);
-    if (lock !== undefined) return { lock, ephemerals };
+): Promise<LockInfo | undefined> {
+  // A server lists the locks from its own state, which these reads bring up to date.
+  const stats = await Promise.all(deletions.map(({ path }) => client.exists(path, options).catch(unlessForbidden)));
+  const subtrees: string[] = [];
+  for (const [index, { path, isRecursive }] of deletions.entries()) {
+    const stat = stats[index];
+    if (stat?.ephemeralOwner) {
+      const lock = await firstHeldLock(client, parentOf(path), options).catch(unlessForbidden);
+      if (lock !== undefined && hasEntry(lock, path)) return lock;
+    } else if (stat && ((isRecursive && stat.numChildren > 0) || isRedlockParent(parentOf(path)))) subtrees.push(path);
   }
-  return { ephemerals };
+  for (const path of [...subtrees, ...(await findRedlockParents(client, subtrees, options.signal))]) {
+    const lock = await firstHeldLock(client, path, options).catch(unlessForbidden);
+    if (lock !== undefined) return lock;
+  }
+  return undefined;
+}
+
+function parentOf(path: string): string {
+  return path.slice(0, path.lastIndexOf('/')) || '/';
+}
+
+function isRedlockParent(path: string): boolean {
+  return path.endsWith('/redlock');
+}
+
+/**
+ * Whether an ephemeral znode belongs to the lock, of which only the first holder and waiter are
+ * listed. The permits of kazoo have no sequence number.
+ */
+function hasEntry({ holders, waiters }: LockInfo, path: string): boolean {
+  const sibling = [...holders, ...waiters].find((entry) => parentOf(entry.path) === parentOf(path));
+  return sibling !== undefined && (sibling.mode === 'permit' || parseEntryName(path) !== undefined);
 }
 
 function unlessForbidden(error: unknown): undefined {
@@ -50,23 +78,19 @@ async function firstHeldLock(client: Client, path: string, options: CallOptions)
 }
 
 /** Lists the top of the subtrees. The servers list redlocks only for their client's own root. */
-export async function searchTop(
+export async function findRedlockParents(
   client: Client,
   paths: readonly string[],
   interrupted: AbortSignal | undefined,
-): Promise<{ ephemerals: string[]; redlockParents: string[] }> {
+): Promise<string[]> {
   using limit = joinSignals([interrupted], SEARCH_TIMEOUT_MS);
   const options = { signal: limit.signal, withStat: true, consistency: 'local' } as const;
   const queue = [...paths];
-  const ephemerals: string[] = [];
   for (let listed = 0; listed < Math.min(queue.length, LISTINGS_MAX);) {
     const level = queue.slice(listed, LISTINGS_MAX);
     listed += level.length;
     const pages = await Promise.all(level.map((path) => client.listChildren(path, options).catch(() => undefined)));
-    for (const { path, stat } of pages.flatMap((page) => page?.children ?? [])) {
-      if (stat?.ephemeralOwner) ephemerals.push(path);
-      else if (stat?.numChildren) queue.push(path);
-    }
+    for (const { path, stat } of pages.flatMap((page) => page?.children ?? [])) if (stat?.numChildren) queue.push(path);
   }
-  return { ephemerals, redlockParents: queue.filter((path) => path.endsWith('/redlock')) };
+  return queue.filter(isRedlockParent);
 }

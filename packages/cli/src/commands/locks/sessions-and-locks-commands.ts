@@ -49,8 +49,7 @@ export const inspectCommands: readonly CommandSpec[] = [
       'redlock adapter. Locks with waiters come first, except with --json. It warns if kinds that ' +
       'ignore each other share a path. A holder is silent if it has missed a heartbeat; a lease ' +
       'sends none. Client names and addresses need the right observe. To free a lock, ' +
-      "end its holder's session with `zkl sessions end ID`: deleting the holder's znode lets the next " +
-      'waiter start while the holder may still be running. This command needs no quorum.',
+      "end its holder's session with `zkl sessions end ID`. This command needs no quorum.",
     examples: ['locks', 'locks /locks --contended'],
     options: locksOptions,
     argTypes: ['znode'],

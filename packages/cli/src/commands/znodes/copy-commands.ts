@@ -92,7 +92,7 @@ async function copy(
     inspect: (step) => rewinds.add(step),
     review: async (totals) => {
       if (isMove) checkMovable(source, options);
-      if (isMove && options.breakLocks !== true) await requireNoHeldLock(context, [from]);
+      if (isMove && options.breakLocks !== true) await requireNoHeldLock(context, [{ path: from, isRecursive: true }]);
       if (options.overwrite !== true) checkVacant(totals, isMove, from, to);
       return [...source.notes, ...rewinds.finish(options)];
     },

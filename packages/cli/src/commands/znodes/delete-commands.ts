@@ -12,7 +12,7 @@ import { resolvePath } from '../../framework/arguments/znode-paths.js';
 
 const breakLocks = {
   flags: '--break-locks',
-  summary: 'delete a subtree even if it has a held lock, which can then get a second holder',
+  summary: 'also delete the znodes of a held lock, which can then get a second holder',
 } as const satisfies OptionSpec;
 
 const rmOptions = [
@@ -33,7 +33,7 @@ export const deleteCommands: readonly CommandSpec[] = [
     explanation:
       'A znode that has children can be deleted only with -R. The whole subtree is then deleted ' +
       'atomically at one zxid, so readers never see a partly deleted subtree. That includes the ' +
-      'ephemeral znodes of other clients, so it refuses a subtree in which a lock is held.',
+      'ephemeral znodes of other clients. It refuses to delete a holder or a waiter of a lock.',
     examples: ['delete /app/config', 'delete /app/config --if-mzxid 1:5', 'delete -R /app'],
     argTypes: ['unresolvedZnode'],
     isWrite: true,
@@ -65,7 +65,8 @@ async function remove(context: Context, command: string, typed: readonly string[
   const isCovered = (path: string): boolean => !path.endsWith('/') && all.some((top) => path.startsWith(`${top}/`));
   let paths = recursive ? all.filter((path) => !isCovered(path)) : all;
   const client = await context.connection.client();
-  const warnings = recursive && options.breakLocks !== true ? await requireNoHeldLock(context, paths) : [];
+  const deletions = paths.map((path) => ({ path, isRecursive: recursive }));
+  if (options.breakLocks !== true) await requireNoHeldLock(context, deletions);
   const call = { ...callOptions(context), ...toCondition(options) };
   while (paths.length > 0) {
     try {
@@ -78,7 +79,6 @@ async function remove(context: Context, command: string, typed: readonly string[
             `${output.style.good('deleted')} ${escapeName(paths[index] ?? '')}${count === 1 ? '' : `: ${countOf(count, 'znode')}`}`,
         ),
       );
-      if (!output.json) for (const warning of warnings) output.note(output.style.warn(warning));
       return;
     } catch (error) {
       if (options.force !== true || !isZklError(error, 'NO_NODE') || !paths.includes(error.path ?? '')) throw error;

@@ -48,7 +48,8 @@ export const transactionCommand: CommandSpec = defineCommand({
   run: async (context, args, options) => {
     const lines =
       args.length > 0 ? readArguments(args, (path, use) => resolvePath(context, path, use)) : await readInput(context);
-    await requireNoHeldLock(context, [...new Set(lines.flatMap(({ guardedSubtree }) => guardedSubtree ?? []))]);
+    const deletions = lines.flatMap(({ guardedDeletion }) => guardedDeletion ?? []);
+    await requireNoHeldLock(context, deletions);
     const ephemeral = lines.some(({ isEphemeral }) => isEphemeral);
     const session = ephemeral ? await useSession(context, options) : undefined;
     const transaction = (session ?? (await context.connection.client())).transaction();

@@ -1,4 +1,5 @@
 import type { Condition, Relation, Transaction } from '@zkl/client-sdk';
+import type { Deletion } from '@zkl/client-sdk/internal/tools';
 import { refuseUnquotedJson, splitWords } from '../../input/split-words.js';
 import { UsageError } from '../../output/explain-error.js';
 import type { ValueType } from '../command.js';
@@ -14,8 +15,8 @@ export interface TransactionLine {
   readonly kind: 'compare' | 'step' | 'else';
   /** Whether it creates an ephemeral znode, in which case the transaction needs a session. */
   readonly isEphemeral: boolean;
-  /** The subtree that it deletes, unless that may have a held lock. */
-  readonly guardedSubtree: string | undefined;
+  /** What it deletes, unless that may break a lock. */
+  readonly guardedDeletion: Deletion | undefined;
   readonly tell: (sink: Transaction) => void;
 }
 
@@ -167,11 +168,12 @@ function readWords(words: readonly string[], resolve: ResolvePath): TransactionL
   const statement = readStatement(words, grammar.options ?? {}, { ...grammar, usage });
   const use = { isWrite: true, isPrefix: statement.options.sequential === true, isDelete: keyword === 'delete' };
   const args = statement.args.map((arg, index) => (index === pathIndex(keyword) ? resolve(arg, use) : arg));
+  const isGuarded = use.isDelete && !statement.options['break-locks'];
   return {
     text: statement.text,
     kind: grammar.kind ?? 'step',
     isEphemeral: keyword === 'create' && statement.options.ephemeral === true,
-    guardedSubtree: statement.options.recursive && !statement.options['break-locks'] ? args[0] : undefined,
+    guardedDeletion: isGuarded ? { path: args[0]!, isRecursive: statement.options.recursive === true } : undefined,
     tell: grammar.understand({ ...statement, args }),
   };
 }

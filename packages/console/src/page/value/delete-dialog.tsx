@@ -1,18 +1,15 @@
 import type { LockInfo } from '@zkl/client-sdk/inspect';
 import { findHeldLock } from '@zkl/client-sdk/internal/tools';
 import { useState } from 'preact/hooks';
-import { count, escapeControls, hex, plural } from '../format.js';
+import { count, escapeControls, plural } from '../format.js';
 import { usePolled } from '../app-shell/poll-while-visible.js';
-import { client, LOCAL, mayInCluster } from '../app-shell/connection.js';
-import { linkTo } from '../app-shell/view-links.js';
+import { client, LOCAL } from '../app-shell/connection.js';
 import { nameOf } from '../znode-paths.js';
 import { ConfirmDialog } from '../ui/confirm-dialog.js';
 import { deleteCommand } from './equivalent-commands.js';
 import { deleteZnode, type Znode } from './conditional-writes.js';
 
 const POLL_MS = 3_000;
-const TWO_HOLDERS =
-  'The next waiter would acquire the lock while the holder may still be working: two holders at once.';
 
 const PROBLEMS = {
   conflict: 'Nothing was deleted, because the znode changed after this dialog opened. Cancel, and review it.',
@@ -40,10 +37,11 @@ export function DeleteDialog({ path, znode, onDeleted, onClose }: DeleteDialogPr
   const [typed, setTyped] = useState('');
   const isRecursive = reviewed.numChildren > 0;
   const name = escapeControls(nameOf(path));
-  const { value: found } = usePolled((from, signal) => findHeldLock(from, [path], { signal }), POLL_MS, [path]);
+  const deletions = [{ path, isRecursive }];
+  const { value: held } = usePolled((from, signal) => findHeldLock(from, deletions, { signal }), POLL_MS, [path]);
   const remove = async (): Promise<void> => {
     // The lock may have been acquired since the last poll.
-    const { lock } = await findHeldLock(client.value, [path]);
+    const lock = await findHeldLock(client.value, deletions);
     if (lock !== undefined) throw new Error(`Nothing was changed. ${heldText(lock)}`);
     const outcome = await deleteZnode(client.value, path, znode);
     if (outcome.kind !== 'done') throw new Error(PROBLEMS[outcome.kind]);
@@ -55,7 +53,7 @@ export function DeleteDialog({ path, znode, onDeleted, onClose }: DeleteDialogPr
       verb="Delete"
       command={deleteCommand(path, reviewed.mzxid, isRecursive)}
       isDanger
-      isDisabled={found?.lock !== undefined || (isRecursive && typed !== name)}
+      isDisabled={held !== undefined || (isRecursive && typed !== name)}
       onConfirm={remove}
       onClose={onClose}
     >
@@ -80,18 +78,7 @@ export function DeleteDialog({ path, znode, onDeleted, onClose }: DeleteDialogPr
           Deletes version {reviewed.version} ({plural(reviewed.dataLength, 'byte')}).
         </p>
       )}
-      {found?.lock !== undefined && <p class="notice">{heldText(found.lock)}</p>}
-      {reviewed.ephemeralOwner !== 0n && (
-        <p class="notice">
-          This znode is ephemeral, and its session may hold a lock with it. {TWO_HOLDERS} It is safer to{' '}
-          {mayInCluster('observe') ? (
-            <a href={linkTo('sessions', `/${hex(reviewed.ephemeralOwner)}`)}>end the session</a>
-          ) : (
-            'end the session'
-          )}{' '}
-          instead.
-        </p>
-      )}
+      {held !== undefined && <p class="notice">{heldText(held)}</p>}
     </ConfirmDialog>
   );
 }
