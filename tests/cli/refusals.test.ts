@@ -1,6 +1,6 @@
-/** A command that would give a lock two holders, or repeat a run, refuses and changes nothing. */
+/** A command that would break a lock, repeat a run or lose a value refuses, and changes nothing. */
 import { join } from 'node:path';
-import { createClient, enqueue, fencedGet, fencedSet, Lock, schedule, Schedules } from '@zkl/client-sdk';
+import { createClient, enqueue, fencedGet, fencedSet, Lock, schedule, Schedules, Semaphore } from '@zkl/client-sdk';
 import { Redlock } from '@zkl/redlock';
 import { afterAll, describe, expect, test } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
@@ -18,6 +18,10 @@ async function expectRefused(root: string, words: string[], code: string, flag: 
   expect([exitCode, stdout + stderr]).toEqual([1, expect.stringContaining(code)]);
   expect(await site.dump(root)).toEqual(before);
   expect(await site.run([...words, flag])).toMatchObject({ code: 0 });
+}
+
+async function onlyChildOf(path: string): Promise<string> {
+  return (await client.listChildren(path)).children[0]!.path;
 }
 
 describe('a held lock', () => {
@@ -40,6 +44,39 @@ describe('a held lock', () => {
     expect(await client.exists(root)).toBeUndefined();
   });
 
+  test.for(['delete %', 'rm -f /missing %', 'rm -r %', 'txn delete %'])(
+    "stops `%s` of its holder's znode",
+    async (line) => {
+      const root = await site.tree({ lock: null });
+      await using session = await client.session();
+      await new Lock(session, `${root}/lock`).acquire();
+      const entry = await onlyChildOf(`${root}/lock`);
+      await expectRefused(root, line.replace('%', entry).split(' '), `the lock ${root}/lock is held`, '--break-locks');
+      expect(await client.exists(entry)).toBeUndefined();
+    },
+  );
+
+  test('stops `rm` of a permit, of a permit of kazoo, and of a redlock', async () => {
+    const root = await site.tree({ kazoo: null, 'kazoo-__lock__': null });
+    await using session = await client.session();
+    await new Semaphore(session, `${root}/api`, 2).acquire();
+    await session.create(`${root}/kazoo/${'ab'.repeat(16)}`, null, { mode: 'ephemeral' });
+    await using own = createClient({ endpoints: [site.endpoint], chroot: root });
+    await new Redlock([own]).acquire(['payout'], 600_000);
+    for (const parent of ['api/permits', 'kazoo', 'redlock'])
+      await expectRefused(root, ['rm', await onlyChildOf(`${root}/${parent}`)], 'LOCK_HELD', '--break-locks');
+  });
+
+  test('does not stop `rm` of other ephemeral znodes, or hide NOT_EMPTY', async () => {
+    const root = await site.tree({ lock: null });
+    await using session = await client.session();
+    await new Lock(session, `${root}/lock`).acquire();
+    const above = await session.create(`${root}/member-`, null, { mode: 'ephemeralSequential' });
+    const beside = await session.create(`${root}/lock/note`, null, { mode: 'ephemeral' });
+    expect(await site.run(['rm', above.path, beside.path])).toMatchObject({ code: 0, stderr: '' });
+    expect((await site.run(['rm', `${root}/lock`])).stderr).toContain('NOT_EMPTY');
+  });
+
   test('stops nothing beside it, or after its release', async () => {
     const root = await site.tree({ lock: null, 'lock-settings': '1' });
     await using session = await client.session();
@@ -50,6 +87,37 @@ describe('a held lock', () => {
   });
 });
 
+const TTL = { ttlMs: 600_000 };
+
+async function treeWithTtl(value: string): Promise<string> {
+  const root = await site.tree({});
+  await client.create(`${root}/flag`, value, TTL);
+  return root;
+}
+
+async function expectTtlRefused(root: string, words: string[]): Promise<void> {
+  const { code, stderr } = await site.run(words);
+  expect([code, stderr]).toEqual([1, expect.stringMatching(`TTL_ZNODE.*${root}/flag`)]);
+  expect(await site.dump(root)).toEqual({ '.': null, flag: 'on' });
+  await client.delete(`${root}/flag`);
+  expect((await site.run(words)).code).toBe(0);
+}
+
+test('`apply` writes no file to a TTL znode, but may write below one', async () => {
+  const root = await treeWithTtl('on');
+  await expectTtlRefused(root, ['apply', await site.files({ flag: 'off' }), root]);
+  expect((await site.run(['apply', await site.files({ 'flag/child': 'x' }), await treeWithTtl('on')])).code).toBe(0);
+});
+
+test.for(['TTL', 'persistent'])('`undo` gives a TTL znode the value that it had as a %s znode', async (kind) => {
+  const root = await site.tree({});
+  const { zxid } = await client.create(`${root}/flag`, 'on', kind === 'TTL' ? TTL : {});
+  if (kind === 'TTL') await client.set(`${root}/flag`, 'off');
+  else await client.transaction().delete(`${root}/flag`).create(`${root}/flag`, 'off', TTL).commit();
+  const { stderr } = await site.run(['undo', `${root}/flag`, '--at', `0x${zxid.toString(16)}`]);
+  expect(await site.dump(root), stderr).toEqual({ '.': null, flag: 'on' });
+});
+
 describe.for(['import', 'cp', 'mv'])('`%s` over an existing subtree', (command) => {
   async function transfer(from: string, to: string): Promise<string[]> {
     if (command !== 'import') return [command, from, to, '--overwrite'];
@@ -57,6 +125,17 @@ describe.for(['import', 'cp', 'mv'])('`%s` over an existing subtree', (command) 
     await site.run(['export', from, '--to-file', file]);
     return ['import', to, '--from-file', file];
   }
+
+  test.for(['off', 'on'])("does not write the lasting value '%s' to a TTL znode", async (flag) => {
+    const root = await treeWithTtl('on');
+    await expectTtlRefused(root, await transfer(await site.tree({ flag }), root));
+  });
+
+  test('writes a TTL znode to a TTL znode', async () => {
+    const root = await treeWithTtl('on');
+    expect((await site.run(await transfer(await treeWithTtl('off'), root))).code).toBe(0);
+    expect(await site.dump(root)).toEqual({ '.': null, flag: 'off' });
+  });
 
   const record = (fields: object) => JSON.stringify({ format: 1, cron: '* * * * *', runs: [], ...fields });
   const run = { scheduledAt: 60, attempts: 1, startedAt: 61 };

@@ -12,6 +12,14 @@ const LEVEL_NEEDED = 5;
 const SHORT_PATH_BYTES_MAX = 4_096;
 const RAISE_LEVEL = 'Raise the feature level: see `level`.';
 
+/** What a command knows about the source of its plan. */
+export interface SourceTraits {
+  /** The source cannot say which znodes are containers or have a TTL, as a directory cannot. */
+  readonly lacksKinds?: boolean;
+  /** The source is an earlier state of the destination. `undo` reports a changed TTL by itself. */
+  readonly isEarlierState?: boolean;
+}
+
 /**
  * Finds the ways in which the result of a plan would differ from its source. Each is refused before
  * the first write, or named in a note.
@@ -21,8 +29,9 @@ export class PlanCheck {
   canAdvance = true;
   #hasCopiedItems = false;
   readonly #options: TransferOptions;
-  readonly #hasKinds: boolean;
+  readonly #source: SourceTraits;
   readonly #acls = new Examples();
+  readonly #wouldExpire = new Examples();
   readonly #otherKinds = new Examples();
   readonly #madePersistent = new Examples();
   readonly #ttls = new Examples();
@@ -34,10 +43,9 @@ export class PlanCheck {
   /** The paths beyond ASCII that only one side has, by their composed form. True for the source. */
   readonly #unmatched = new Map<string, boolean>();
 
-  /** @param hasKinds - The source says which znodes are containers or have a TTL. */
-  constructor(options: TransferOptions, hasKinds: boolean) {
+  constructor(options: TransferOptions, source: SourceTraits) {
     this.#options = options;
-    this.#hasKinds = hasKinds;
+    this.#source = source;
   }
 
   add({ kind, path, wanted, current, wouldCollide, next = 0, copy, isCopiedItem = false }: Step): void {
@@ -53,7 +61,11 @@ export class PlanCheck {
     if (wanted && current) {
       const isSameKind =
         (!wanted.container === !current.container || isMadePersistent) && wanted.ttlMs === current.ttlMs;
-      if (this.#hasKinds && !isSameKind && wanted.data !== undefined) this.#otherKinds.add(path);
+      if (wanted.data === undefined) return;
+      const { lacksKinds, isEarlierState } = this.#source;
+      // An equal value counts too: it would expire all the same, after `mv` has deleted its source.
+      if (current.ttlMs !== undefined && wanted.ttlMs === undefined && !isEarlierState) this.#wouldExpire.add(path);
+      else if (!lacksKinds && !isSameKind) this.#otherKinds.add(path);
     } else if (copy === undefined && /[^ -~]/.test(path)) {
       const [composed, isWanted] = [path.normalize(), wanted !== undefined];
       if (this.#unmatched.get(composed) === !isWanted) this.#lookalikes.add(composed);
@@ -65,6 +77,10 @@ export class PlanCheck {
   async finish(context: Context, root: string): Promise<string[]> {
     const { dropAcls, force, overwrite } = this.#options;
     const notes: string[] = [];
+    if (this.#wouldExpire.count > 0) {
+      const what = `a lasting value would expire with ${this.#wouldExpire.describe('existing TTL znode')}`;
+      throw refused('TTL_ZNODE', what, 'Delete such a znode first, or leave it out.');
+    }
     if (this.#acls.count > 0) {
       const what = `${this.#acls.describe('znode')} would lack the ZooKeeper ACL of the original, which cannot be copied`;
       if (dropAcls !== true)

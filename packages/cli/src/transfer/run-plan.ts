@@ -6,7 +6,7 @@ import type { JsonObject } from '../output/output.js';
 import { countOf } from '../output/stat.js';
 import { forEachItem, parentOf } from './subtree-entry.js';
 import { isWrite, type Step } from './plan-changes.js';
-import { PlanCheck } from './plan-check.js';
+import { PlanCheck, type SourceTraits } from './plan-check.js';
 import { Examples, printAll, progress, showNotes } from './print-progress.js';
 import { diffLines, writtenLines } from './show-changes.js';
 import type { Snapshot } from './read-live-subtree.js';
@@ -24,14 +24,12 @@ export const RESUME_HINT = 'Run the command again to finish: it skips what is al
 export type Totals = Readonly<Record<Step['kind'], Examples>>;
 
 /** A plan, and how its command wants it to be checked and reported. */
-export interface Job {
+export interface Job extends SourceTraits {
   /** The fields that identify the command in its JSON result. */
   readonly result: JsonObject;
   /** Returns further fields of that result, once the plan has been carried out. */
   readonly details?: () => JsonObject;
   readonly destination: Snapshot;
-  /** The source cannot say which znodes are containers or have a TTL, as a directory cannot. */
-  readonly lacksKinds?: boolean;
   /** The source stays, so the queue items that the plan creates are copies. */
   readonly isCopy?: boolean;
   /** Returns the steps. It is called for each pass: to check, to write and to print. */
@@ -66,7 +64,7 @@ export async function runPlan(context: Context, job: Job): Promise<number> {
   const { destination, options } = job;
   const client = await context.connection.client();
   const parents = await missingParents(context, client, destination);
-  const check = new PlanCheck(options, job.lacksKinds !== true);
+  const check = new PlanCheck(options, job);
   function* steps(): Generator<Step> {
     let isFirst = true;
     for (const step of job.steps()) {

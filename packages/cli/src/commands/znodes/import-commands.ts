@@ -158,7 +158,7 @@ async function synchronize(context: Context, request: Request): Promise<number> 
   const at = options.base;
   const isImport = result.command === 'import';
   const prune = options.prune === true;
-  using destination = await readSubtree(context, root, { at, withAttributes: isImport || prune, withZxids: true });
+  using destination = await readSubtree(context, root, { at, withAttributes: true, withZxids: true });
   using marked = prune ? await markRecipes(context, source, destination, isImport) : undefined;
   const compare = (state: Destination = marked ?? destination): Iterable<Step> =>
     plan(source, state, { prune, isProtected });

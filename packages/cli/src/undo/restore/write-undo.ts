@@ -58,6 +58,7 @@ export async function writeUndo(context: Context, undo: Undo): Promise<number> {
       },
       details: () => ({ undoBy: [...(reversal?.by ?? [])].map(hexZxid)[0] ?? null }),
       destination: present,
+      isEarlierState: true,
       options,
       beganMs,
       steps,
