@@ -19,13 +19,14 @@ const INSTANCES = ['a', 'b', 'c'];
  * calls of the instance `stall.instance` last until that is reset.
  */
 async function startApi(cleanup: Cleanup, limit: number) {
-  const seen = { peak: 0, instances: new Set<string>(), names: new Set<string>() };
+  const seen = { peak: 0, instances: new Set<string>(), names: new Set<string>(), keys: [] as unknown[] };
   const stall = { instance: '', calls: 0 };
   let running = 0;
   const server = createServer((request, response) => {
     const [, instance, name] = request.url!.split('/');
     seen.instances.add(instance!);
     seen.names.add(name!);
+    seen.keys.push(request.headers['idempotency-key']);
     seen.peak = Math.max(seen.peak, (running += 1));
     if (request.method === 'GET') response.flushHeaders();
     const end = () => ((running -= 1), response.end());
@@ -96,6 +97,22 @@ describe.skipIf(postgresBin === undefined)("the tenants' jobs", () => {
     const { seen, url } = await startApi(cleanup, 1);
     await start(`${url}/a`).printed('refused with BAD_ARGUMENTS');
     await until('both reports', () => seen.names.has('acme') && seen.names.has('beta'));
+  });
+
+  test('repeat an interrupted report with the same idempotency key', async () => {
+    await using cleanup = new Cleanup();
+    const { cluster, start } = await setUpTenants(cleanup, "('café', '0 3 29 2 *', NULL)");
+    const { seen, stall, url } = await startApi(cleanup, 1);
+    const schedules = new Schedules(cluster.client());
+    stall.instance = 'a';
+    const first = start(`${url}/a`);
+    await until('the job', async () => (await schedules.list()).length === 1);
+    await schedules.runNow('tenants/café');
+    await until('a running report', () => stall.calls > 0);
+    first.kill('SIGKILL');
+    start(`${url}/b`);
+    await until('the repeat', () => seen.instances.has('b'));
+    expect(seen.keys).toEqual([expect.stringMatching(/^report-caf%C3%A9-\d{4}-/), seen.keys[0]]);
   });
 
   test('run ten at a time across three instances, although all are due after downtime', async () => {

@@ -16,7 +16,8 @@ const HOST = `
   const print = (line) => writeSync(1, line + '\\n');
   const freeze = () => (print('frozen'), process.kill(process.pid, 'SIGSTOP'));
   let freezeAt = process.argv[2];
-  globalThis.fetch = async () => {
+  globalThis.fetch = async (_url, { headers }) => {
+    if (headers['idempotency-key'] !== 'ship-7') throw new Error('a repeat would ship the order again');
     print('shipping');
     if (freezeAt === 'holding') freeze();
     return { ok: true, status: 200 };

@@ -14,7 +14,7 @@ test('every command in docs/import-export.md does what the page says', async () 
   let printed = '';
   for (const { language, text } of blocks) {
     if (language === 'js') await project.save('follow.mjs', text);
-    // Skip the CI workflow, and the sample output whose timings vary.
+    // Skip the CI workflow, which runs last, and the sample output whose timings vary.
     else if (language === 'yaml' || language === 'console') continue;
     // Any other block shows the output of the command before it.
     else if (language !== 'sh') expect(printed).toContain(text);
@@ -24,4 +24,9 @@ test('every command in docs/import-export.md does what the page says', async () 
   await follower.printed('host: ');
   await project.run('echo db4.internal > config/db/host && npx zkl apply config /app --text');
   await follower.printed('host: db4.internal');
+
+  const workflow = blocks.find(({ language }) => language === 'yaml')!.text;
+  await project.run('zkl create /app/invoice-number 41');
+  await project.run(/npx --no-install zkl apply [^$]*/.exec(workflow)![0].replaceAll(/\s+/g, ' '));
+  expect(await project.run('zkl get /app/invoice-number')).toContain('41');
 });
