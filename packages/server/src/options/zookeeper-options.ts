@@ -3,8 +3,5 @@ import { boolean } from './option-kinds.js';
 
 /** Options of the ZooKeeper protocol. */
 export const zookeeperSchema = z.strictObject({
-  enabled: boolean(
-    false,
-    'Serve ZooKeeper clients on the same port. Set it on every server. It raises an older cluster to feature level 4, which cannot be undone.',
-  ),
+  enabled: boolean(false, 'Serve ZooKeeper clients on the same port. Set it on every server.'),
 });
