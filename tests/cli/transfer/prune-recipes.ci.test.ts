@@ -319,8 +319,8 @@ test('the result counts all znodes of a recipe, and lists the first 1,000', asyn
 
 test('a directory has no kinds of znodes that could differ', async () => {
   const root = await site.tree({});
-  await client.create(`${root}/lease`, 'x', { ttlMs: HOUR_MS });
+  await client.create(`${root}/lease`, null, { ttlMs: HOUR_MS });
   await client.create(`${root}/container`, 'x', { mode: 'container' });
-  const directory = await site.files({ lease: 'x', container: 'x' });
+  const directory = await site.files({ 'lease/child': 'x', container: 'x' });
   expect(await resultOf('apply', directory, root, '--prune')).toMatchObject({ notes: [] });
 });
