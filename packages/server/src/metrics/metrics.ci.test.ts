@@ -1,7 +1,7 @@
 import type * as PerfHooks from 'node:perf_hooks';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { idleMetrics } from '../reference/idle-metrics.js';
+import { idleMetrics } from '../testing/reference/idle-metrics.js';
 import { EventMetrics } from './counters-and-histograms.js';
 import { ServerMetrics } from './metrics.js';
 

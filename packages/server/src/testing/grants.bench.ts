@@ -1,16 +1,16 @@
 // Measures the cost of authorizing a call against a policy of 1,000 grants, all for one caller. The
 // calls cycle through the granted paths. Run it with:
 //
-// node --import tsx -C @zkl/source packages/server/src/security/auth/grants.bench.ts
+// node --import tsx -C @zkl/source packages/server/src/testing/grants.bench.ts
 import { CommandReader, encodeCommand, LEVEL_OF_CALLERS, QUERY_GET } from '@zkl/wire';
-import { AuditLog } from '../audit-log.js';
-import { silentLogger } from '../../base/logging/logger.js';
-import { QUERY_NEEDS } from './required-rights.js';
-import { parsePolicy } from './parse-policy.js';
-import { Permit } from './permit.js';
-import { Refusals } from './denied-call-tracker.js';
-import { readToken } from './bearer-tokens.js';
-import { CallerStamper } from './prefix-writes-with-caller.js';
+import { AuditLog } from '../security/audit-log.js';
+import { silentLogger } from '../base/logging/logger.js';
+import { QUERY_NEEDS } from '../security/auth/required-rights.js';
+import { parsePolicy } from '../security/auth/parse-policy.js';
+import { Permit } from '../security/auth/permit.js';
+import { Refusals } from '../security/auth/denied-call-tracker.js';
+import { readToken } from '../security/auth/bearer-tokens.js';
+import { CallerStamper } from '../security/auth/prefix-writes-with-caller.js';
 
 const GRANTS = 1_000;
 const ROUNDS = 1_000;

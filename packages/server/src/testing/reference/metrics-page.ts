@@ -1,5 +1,5 @@
-import { EventMetrics } from '../metrics/counters-and-histograms.js';
-import { ServerMetrics } from '../metrics/metrics.js';
+import { EventMetrics } from '../../metrics/counters-and-histograms.js';
+import { ServerMetrics } from '../../metrics/metrics.js';
 import { idleMetrics } from './idle-metrics.js';
 import { markdownTable } from './markdown-table.js';
 

@@ -6,8 +6,8 @@
 
 import { Code } from '@connectrpc/connect';
 import { ERROR_CODE_NAMES, ERROR_CODES } from '@zkl/state-machine';
-import { CONNECT_CODES } from '../api/rpc/connect-error.js';
-import { describeOptions, variableOf } from '../options/describe-options.js';
+import { CONNECT_CODES } from '../../api/rpc/connect-error.js';
+import { describeOptions, variableOf } from '../../options/describe-options.js';
 import { markdownTable } from './markdown-table.js';
 
 /** Generates docs/reference/options.md from the options schema. */
