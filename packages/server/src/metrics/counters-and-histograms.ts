@@ -1,8 +1,9 @@
-import { Counter, type Registry } from 'prom-client';
+import type { Registry } from 'prom-client';
 import type { ConnectionRefusal } from '../api/port/shared-port.js';
 import type { Propose } from '../coordination/session/stepwise-session-close.js';
 import { DurationHistogram } from '../base/duration-histogram.js';
 import { OperationCounts } from '../coordination/stream/operation-counts.js';
+import { addLabelledMetric } from './add-metric.js';
 
 /**
  * The counters and histograms that are updated as events happen. All other metrics are computed at
@@ -58,28 +59,21 @@ export class EventMetrics {
   }
 
   addTo(registry: Registry): void {
-    const { operations } = this;
     const refused = this.#refused;
-    new Counter({
-      name: 'zkl_operations_total',
-      help: 'Completed operations on session streams, by kind and code. An operation that got no response is counted under the code that closed its stream, or CANCELLED if the client disconnected.',
-      labelNames: ['kind', 'code'],
-      registers: [registry],
-      collect() {
-        this.reset();
-        for (const { count, ...labels } of operations.read()) this.inc(labels, count);
-      },
-    });
+    addLabelledMetric(
+      registry,
+      'zkl_operations_total',
+      'Completed operations on session streams, by kind and code. An operation that got no response is counted under the code that closed its stream, or CANCELLED if the client disconnected.',
+      ['kind', 'code'],
+      () => [...this.operations.read()].map(({ count, ...labels }) => [labels, count]),
+    );
     for (const histogram of this.histograms) histogram.addTo(registry);
-    new Counter({
-      name: 'zkl_connections_refused_total',
-      help: `Connections that were closed without being served, by reason: ${Object.keys(refused).join(', ')}.`,
-      labelNames: ['reason'],
-      registers: [registry],
-      collect() {
-        this.reset();
-        for (const [reason, count] of Object.entries(refused)) this.inc({ reason }, count);
-      },
-    });
+    addLabelledMetric(
+      registry,
+      'zkl_connections_refused_total',
+      `Connections that were closed without being served, by reason: ${Object.keys(refused).join(', ')}.`,
+      ['reason'],
+      () => Object.entries(refused).map(([reason, count]) => [{ reason }, count]),
+    );
   }
 }

@@ -1,7 +1,8 @@
 import type { StatsFs } from 'node:fs';
 import { statfs } from 'node:fs/promises';
-import { Gauge, type Registry } from 'prom-client';
+import type { Registry } from 'prom-client';
 import { LatestResult } from '../base/cached-computation.js';
+import { addMetric } from './add-metric.js';
 
 /** The free space and the total size of a file system. */
 export interface DiskSpace {
@@ -54,18 +55,8 @@ export function addDiskMetrics(registry: Registry, measure: () => Promise<DiskSp
       };
       measure().then(end, () => end());
     }));
-  const gauge = (name: string, help: string, field: keyof DiskSpace): void => {
-    new Gauge({
-      name,
-      help,
-      registers: [registry],
-      async collect() {
-        const result = await space();
-        if (result === undefined) this.remove();
-        else this.set(result[field]);
-      },
-    });
-  };
+  const gauge = (name: string, help: string, field: keyof DiskSpace): void =>
+    addMetric(registry, name, help, async () => (await space())?.[field]);
   gauge('zkl_disk_free_bytes', 'Free space on the file system of the data directory.', 'freeBytes');
   gauge(
     'zkl_disk_size_bytes',
@@ -83,14 +74,13 @@ export function addDiskMetrics(registry: Registry, measure: () => Promise<DiskSp
 /** Registers the metric of a lost data directory. It has no value while that is unknown. */
 export function addDirectoryMetric(registry: Registry, findFault: () => Promise<string | undefined>): void {
   const latest = new LatestResult(async () => ({ value: await findFault(), reuseMs: 0 }));
-  new Gauge({
-    name: 'zkl_data_directory_lost',
-    help: '1 if the data directory of this running server has been deleted, unmounted or replaced, or has lost a file.',
-    registers: [registry],
-    async collect() {
+  addMetric(
+    registry,
+    'zkl_data_directory_lost',
+    '1 if the data directory of this running server has been deleted, unmounted or replaced, or has lost a file.',
+    async () => {
       const fault = await latest.read(WAIT_MS, AGE_MS_MAX);
-      if (fault === undefined) this.remove();
-      else this.set(Number(fault !== ''));
+      return fault === undefined ? undefined : Number(fault !== '');
     },
-  });
+  );
 }

@@ -1,5 +1,6 @@
-import { Gauge, type Registry } from 'prom-client';
+import type { Registry } from 'prom-client';
 import type { JobCounts } from './count-jobs.js';
+import { addLabelledMetric, addMetric } from './add-metric.js';
 
 /** How long a scrape waits for a count. Prometheus gives up on the whole scrape after 10 s. */
 const WAIT_MS = 2_000;
@@ -24,28 +25,20 @@ export class JobMetrics {
 
   constructor(registry: Registry, source: JobMetricsSource) {
     this.#source = source;
-    const read = (): Promise<JobCounts | undefined> => this.#read();
-    new Gauge({
-      name: 'zkl_jobs',
-      help: 'Scheduled jobs in the cluster, under any path. Only the leader reports it.',
-      registers: [registry],
-      async collect() {
-        const counts = await read();
-        if (counts === undefined) this.remove();
-        else this.set(counts.jobs);
-      },
-    });
-    new Gauge({
-      name: 'zkl_jobs_with_problems',
-      help: 'Scheduled jobs that have this kind of problem, as in `zkl schedules --check`. Only the leader reports it.',
-      labelNames: ['kind'],
-      registers: [registry],
-      async collect() {
-        const counts = await read();
-        this.reset();
-        for (const [kind, count] of Object.entries(counts?.withProblems ?? {})) this.set({ kind }, count);
-      },
-    });
+
+    addMetric(
+      registry,
+      'zkl_jobs',
+      'Scheduled jobs in the cluster, under any path. Only the leader reports it.',
+      async () => (await this.#read())?.jobs,
+    );
+    addLabelledMetric(
+      registry,
+      'zkl_jobs_with_problems',
+      'Scheduled jobs that have this kind of problem, as in `zkl schedules --check`. Only the leader reports it.',
+      ['kind'],
+      async () => Object.entries((await this.#read())?.withProblems ?? {}).map(([kind, count]) => [{ kind }, count]),
+    );
   }
 
   stop(): void {

@@ -1,5 +1,6 @@
 import type { FrontEndStats } from '@zkl/zookeeper';
-import { Counter, Gauge, type Registry } from 'prom-client';
+import type { Registry } from 'prom-client';
+import { addLabelledMetric, addMetric } from './add-metric.js';
 
 const FIGURES = [
   ['connections', 'connections', 'Open connections of ZooKeeper clients.'],
@@ -10,23 +11,16 @@ const FIGURES = [
 
 /** Registers the metrics of a server with `zookeeper.enabled`. */
 export function addZooKeeperMetrics(registry: Registry, stats: () => FrontEndStats | undefined): void {
-  new Counter({
-    name: 'zkl_zookeeper_requests_total',
-    help: 'Requests of ZooKeeper clients, by operation. All `zkl_zookeeper_` metrics need `zookeeper.enabled`.',
-    labelNames: ['operation'],
-    registers: [registry],
-    collect() {
-      this.reset();
-      this.inc({ operation: 'ping' }, 0);
-      for (const [operation, count] of stats()?.requests ?? []) this.inc({ operation }, count);
-    },
-  });
-  for (const [field, name, help] of FIGURES) {
-    const collect = (): void => {
-      metric.reset();
-      metric.inc(stats()?.[field] ?? 0);
-    };
-    const settings = { name: `zkl_zookeeper_${name}`, help, registers: [registry], collect };
-    const metric: Counter | Gauge = name.endsWith('_total') ? new Counter(settings) : new Gauge(settings);
-  }
+  addLabelledMetric(
+    registry,
+    'zkl_zookeeper_requests_total',
+    'Requests of ZooKeeper clients, by operation. All `zkl_zookeeper_` metrics need `zookeeper.enabled`.',
+    ['operation'],
+    () => [
+      [{ operation: 'ping' }, 0],
+      ...[...(stats()?.requests ?? [])].map(([operation, count]) => [{ operation }, count] as const),
+    ],
+  );
+  for (const [field, name, help] of FIGURES)
+    addMetric(registry, `zkl_zookeeper_${name}`, help, () => stats()?.[field] ?? 0);
 }
