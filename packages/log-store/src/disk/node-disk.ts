@@ -1,5 +1,6 @@
 import * as fs from 'node:fs';
 import * as fsp from 'node:fs/promises';
+import { promisify } from 'node:util';
 import type { Disk, DiskFile, OpenMode } from './disk.js';
 import { renameFile } from './rename-file.js';
 
@@ -29,9 +30,7 @@ export function isNodeDisk(disk: Disk): boolean {
 const hasDurableWrites = process.platform === 'linux' && typeof fs.constants.O_DSYNC === 'number';
 
 async function open(path: string, mode: OpenMode): Promise<DiskFile> {
-  const fd = await new Promise<number>((resolve, reject) => {
-    fs.open(path, flagsOf(mode), 0o600, (error, opened) => (error === null ? resolve(opened) : reject(error)));
-  });
+  const fd = await promisify(fs.open)(path, flagsOf(mode), 0o600);
   return new NodeFile(fd, mode === 'durable' && !hasDurableWrites);
 }
 
@@ -70,10 +69,8 @@ class NodeFile implements DiskFile {
     this.#syncEachWrite = syncEachWrite;
   }
 
-  size(): Promise<number> {
-    return new Promise((resolve, reject) => {
-      fs.fstat(this.#fd, (error, stats) => (error === null ? resolve(stats.size) : reject(error)));
-    });
+  async size(): Promise<number> {
+    return (await promisify(fs.fstat)(this.#fd)).size;
   }
 
   async read(target: Uint8Array, position: number): Promise<number> {
@@ -117,14 +114,10 @@ class NodeFile implements DiskFile {
   }
 
   truncate(size: number): Promise<void> {
-    return new Promise((resolve, reject) => {
-      fs.ftruncate(this.#fd, size, (error) => (error === null ? resolve() : reject(error)));
-    });
+    return promisify(fs.ftruncate)(this.#fd, size);
   }
 
   close(): Promise<void> {
-    return new Promise((resolve, reject) => {
-      fs.close(this.#fd, (error) => (error === null || error === undefined ? resolve() : reject(error)));
-    });
+    return promisify(fs.close)(this.#fd);
   }
 }

@@ -1,14 +1,11 @@
 import type { ServerHttp2Stream } from 'node:http2';
 import { Code, ConnectError } from '@connectrpc/connect';
-import { ByteWriter } from '@zkl/wire';
+import { ByteWriter, FRAME_HEAD_BYTES } from '@zkl/wire';
 import { uploadsOf } from '../port/pings-during-upload.js';
 import { toConnectError } from '../rpc/connect-error.js';
 import { tooLarge } from '../rpc/request-decoding-limits.js';
 import type { PartialRequests } from '../rpc/partial-requests.js';
 import { rejected } from '../../base/errors/request-failure.js';
-
-/** A gRPC message's prefix: 1 byte of flags, and its length as a big-endian uint32. */
-export const PREFIX_BYTES = 5;
 
 const FLAG_COMPRESSED = 1;
 
@@ -52,11 +49,11 @@ export function readMessage(
     bytes += chunk.byteLength;
     partialRequest.hold(bytes);
     if (over) return;
-    if (bytes > readMaxBytes + PREFIX_BYTES) return fail(tooLarge(readMaxBytes));
+    if (bytes > readMaxBytes + FRAME_HEAD_BYTES) return fail(tooLarge(readMaxBytes));
     if (first === undefined) {
       first = chunk;
       // The prefix announces the length, so an oversized message is rejected before it is uploaded.
-      if (bytes >= PREFIX_BYTES && chunk.readUInt32BE(1) > readMaxBytes) return fail(tooLarge(readMaxBytes));
+      if (bytes >= FRAME_HEAD_BYTES && chunk.readUInt32BE(1) > readMaxBytes) return fail(tooLarge(readMaxBytes));
       return;
     }
     if (more === undefined) (more = new ByteWriter(bytes)).raw(first);
@@ -69,24 +66,24 @@ export function readMessage(
     // The gRPC specification, like Connect, prescribes UNIMPLEMENTED for a wrong number of
     // messages.
     if (body === undefined) return fail(new ConnectError('missing input message', Code.Unimplemented));
-    if (body.byteLength < PREFIX_BYTES) return fail(malformed('the length prefix of the message is truncated'));
+    if (body.byteLength < FRAME_HEAD_BYTES) return fail(malformed('the length prefix of the message is truncated'));
     if ((body[0]! & FLAG_COMPRESSED) !== 0)
       return fail(new ConnectError('the message is marked as compressed, but grpc-encoding is not set', Code.Internal));
     const length = body.readUInt32BE(1);
-    if (length > body.byteLength - PREFIX_BYTES) return fail(malformed('the message is truncated'));
-    if (length < body.byteLength - PREFIX_BYTES)
+    if (length > body.byteLength - FRAME_HEAD_BYTES) return fail(malformed('the message is truncated'));
+    if (length < body.byteLength - FRAME_HEAD_BYTES)
       return fail(new ConnectError('a unary call must not have more than one message', Code.Unimplemented));
     over = true;
-    done(body.subarray(PREFIX_BYTES), undefined);
+    done(body.subarray(FRAME_HEAD_BYTES), undefined);
   });
 }
 
 /** Copies a message into a new buffer behind its gRPC length prefix. */
 export function frameOf(message: Uint8Array): Buffer {
-  const frame = Buffer.allocUnsafe(PREFIX_BYTES + message.byteLength);
+  const frame = Buffer.allocUnsafe(FRAME_HEAD_BYTES + message.byteLength);
   frame[0] = 0;
   frame.writeUInt32BE(message.byteLength, 1);
-  frame.set(message, PREFIX_BYTES);
+  frame.set(message, FRAME_HEAD_BYTES);
   return frame;
 }
 

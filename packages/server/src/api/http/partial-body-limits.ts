@@ -1,12 +1,7 @@
+import { FRAME_HEAD_BYTES } from '@zkl/wire';
 import { toConnectError } from '../rpc/connect-error.js';
 import { rejected } from '../../base/errors/request-failure.js';
 import type { PartialRequest, PartialRequestRefusal, PartialRequests, Uploads } from '../rpc/partial-requests.js';
-
-/**
- * Size of the prefix of each message in a stream: 1 byte of flags, and the length as a big-endian
- * uint32.
- */
-const PREFIX_BYTES = 5;
 
 /**
  * Wraps a request body for Connect, and charges the incomplete request (or, in a stream, the
@@ -59,7 +54,7 @@ export async function* limitedBody(
  * Follows the length prefixes of a stream to find how much of an incomplete message has arrived.
  */
 class PartialMessage {
-  readonly #prefix = Buffer.alloc(PREFIX_BYTES);
+  readonly #prefix = Buffer.alloc(FRAME_HEAD_BYTES);
   #held = 0;
   #left = 0;
 
@@ -69,18 +64,18 @@ class PartialMessage {
    */
   after(chunk: Uint8Array): number {
     for (let at = 0; at < chunk.byteLength;) {
-      if (this.#held < PREFIX_BYTES) {
+      if (this.#held < FRAME_HEAD_BYTES) {
         this.#prefix[this.#held] = chunk[at] ?? 0;
         this.#held += 1;
         at += 1;
-        if (this.#held === PREFIX_BYTES) this.#left = this.#prefix.readUInt32BE(1);
+        if (this.#held === FRAME_HEAD_BYTES) this.#left = this.#prefix.readUInt32BE(1);
       } else {
         const part = Math.min(this.#left, chunk.byteLength - at);
         this.#held += part;
         this.#left -= part;
         at += part;
       }
-      if (this.#held >= PREFIX_BYTES && this.#left === 0) this.#held = 0;
+      if (this.#held >= FRAME_HEAD_BYTES && this.#left === 0) this.#held = 0;
     }
     return this.#held;
   }

@@ -1,8 +1,9 @@
 import { toBinary } from '@bufbuild/protobuf';
-import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
-import { Code, encodeBinaryHeader } from '@connectrpc/connect';
-import type { UniversalServerResponse } from '@connectrpc/connect/protocol';
-import { findTrailerError } from '@connectrpc/connect/protocol-grpc';
+import { Code, ConnectError } from '@connectrpc/connect';
+import { createAsyncIterable, encodeEnvelope, type UniversalServerResponse } from '@connectrpc/connect/protocol';
+import { codeFromString, codeToString } from '@connectrpc/connect/protocol-connect';
+import { findTrailerError, setTrailerStatus } from '@connectrpc/connect/protocol-grpc';
+import { trailerFlag, trailerParse, trailerSerialize } from '@connectrpc/connect/protocol-grpc-web';
 import { ErrorDetailSchema, type ErrorDetail } from '@zkl/protocol';
 import type { ErrorCode } from '@zkl/state-machine';
 import { errorDetail } from './connect-error.js';
@@ -27,10 +28,11 @@ export async function withTypedError(
     addGrpcDetail(response.trailer);
     return response;
   }
-  return contentType.startsWith('application/grpc-web') ? grpcWebError(response) : response;
+  const { body } = response;
+  return body && contentType.startsWith('application/grpc-web')
+    ? { ...response, body: withWebTrailers(body) }
+    : response;
 }
-
-const TYPE_NAME = ErrorDetailSchema.typeName;
 
 /** An error raised by Connect itself, in the form in which it is sent to the client. */
 interface TypedError {
@@ -66,14 +68,6 @@ const FRAMEWORK_CODES: Readonly<Partial<Record<Code, ErrorCode>>> = {
   [Code.Unavailable]: 'SHUTTING_DOWN',
 };
 
-const CODES_BY_NAME: ReadonlyMap<string, Code> = new Map(
-  Object.entries(Code).flatMap(([name, code]): [string, Code][] =>
-    typeof code === 'number' ? [[name.replace(/(?<!^)[A-Z]/g, (letter) => `_${letter}`).toLowerCase(), code]] : [],
-  ),
-);
-
-const NAMES_BY_CODE: ReadonlyMap<Code, string> = new Map([...CODES_BY_NAME].map(([name, code]) => [code, name]));
-
 /**
  * Adds the detail to a unary error of the Connect protocol, whose body is `{"code": "...",
  * "message": "...", "details": [...]}`.
@@ -83,22 +77,18 @@ async function connectError(response: UniversalServerResponse): Promise<Universa
   for await (const chunk of response.body ?? []) chunks.push(chunk);
   const body = Buffer.concat(chunks);
   const error = JSON.parse(body.toString('utf8')) as { code: string; message?: string; details?: unknown[] };
-  if (error.details !== undefined) return { ...response, body: once(body) };
-  const { code, message, detail } = typedError(
-    CODES_BY_NAME.get(error.code) ?? Code.Unknown,
-    error.message ?? '',
-    Code.InvalidArgument,
-  );
-  const bytes = Buffer.from(
-    JSON.stringify({ code: NAMES_BY_CODE.get(code), message, details: [connectDetail(detail)] }),
-  );
+  if (error.details !== undefined) return { ...response, body: createAsyncIterable([body]) };
+  const typed = typedError(codeFromString(error.code) ?? Code.Unknown, error.message ?? '', Code.InvalidArgument);
+  const bytes = connectBody(typed);
   response.header?.set('content-length', String(bytes.byteLength));
-  return { ...response, status: code === Code.InvalidArgument ? 400 : response.status, body: once(bytes) };
+  const status = typed.code === Code.InvalidArgument ? 400 : response.status;
+  return { ...response, status, body: createAsyncIterable([bytes]) };
 }
 
-function connectDetail(detail: ErrorDetail): { type: string; value: string } {
+function connectBody({ code, message, detail }: TypedError): Buffer {
   const value = Buffer.from(toBinary(ErrorDetailSchema, detail)).toString('base64').replace(/=+$/, '');
-  return { type: TYPE_NAME, value };
+  const details = [{ type: ErrorDetailSchema.typeName, value }];
+  return Buffer.from(JSON.stringify({ code: codeToString(code), message, details }));
 }
 
 /**
@@ -108,14 +98,13 @@ function connectDetail(detail: ErrorDetail): { type: string; value: string } {
 function bareError(response: UniversalServerResponse, isStream: boolean): UniversalServerResponse {
   const header = new Headers(response.header);
   header.set('content-type', 'application/json');
-  const { message, detail } = typedError(
+  const typed = typedError(
     Code.InvalidArgument,
     (isStream && response.status === 415 ? STREAM_CONTENT_TYPES : BARE_ERRORS.get(response.status)) ??
       'the request cannot be served',
     Code.InvalidArgument,
   );
-  const bytes = Buffer.from(JSON.stringify({ code: 'invalid_argument', message, details: [connectDetail(detail)] }));
-  return { ...response, header, body: once(bytes) };
+  return { ...response, header, body: createAsyncIterable([connectBody(typed)]) };
 }
 
 const STREAM_CONTENT_TYPES =
@@ -143,9 +132,9 @@ export function addGrpcDetail(trailer: Headers): void {
     return;
   }
   const typed = typedError(code, message, Code.Internal);
-  trailer.set('grpc-status', String(typed.code));
+  const details = [{ desc: ErrorDetailSchema, value: typed.detail }];
+  setTrailerStatus(trailer, new ConnectError(typed.message, typed.code, undefined, details));
   trailer.set('grpc-message', encodeGrpcMessage(typed.message));
-  trailer.set('grpc-status-details-bin', encodeBinaryHeader(encodeStatus(typed)));
   addPlainDetail(trailer, typed.detail);
 }
 
@@ -166,55 +155,17 @@ function encodeGrpcMessage(message: string): string {
   return message.replace(/[^\x20-\x24\x26-\x7e]/gu, (character) => encodeURIComponent(character));
 }
 
-/** Encodes a `google.rpc.Status` with one detail, the value of `grpc-status-details-bin`. */
-function encodeStatus({ code, message, detail }: TypedError): Uint8Array {
-  const any = new BinaryWriter()
-    .tag(1, WireType.LengthDelimited)
-    .string(`type.googleapis.com/${TYPE_NAME}`)
-    .tag(2, WireType.LengthDelimited)
-    .bytes(toBinary(ErrorDetailSchema, detail));
-  return new BinaryWriter()
-    .tag(1, WireType.Varint)
-    .int32(code)
-    .tag(2, WireType.LengthDelimited)
-    .string(message)
-    .tag(3, WireType.LengthDelimited)
-    .bytes(any.finish())
-    .finish();
-}
-
-const GRPC_WEB_TRAILER_FLAG = 0x80;
-
 /**
  * Adds the detail to a gRPC-Web error. gRPC-Web sends its trailers as text in the last envelope of
  * the body.
  */
-function grpcWebError(response: UniversalServerResponse): UniversalServerResponse {
-  const { body } = response;
-  if (body === undefined) return response;
-  return { ...response, body: withWebTrailers(body) };
-}
-
 async function* withWebTrailers(body: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
-  for await (const chunk of body) yield chunk[0] === GRPC_WEB_TRAILER_FLAG ? webTrailerWithDetail(chunk) : chunk;
+  for await (const chunk of body) yield chunk[0] === trailerFlag ? webTrailerWithDetail(chunk) : chunk;
 }
 
 function webTrailerWithDetail(chunk: Uint8Array): Uint8Array {
-  const trailer = new Headers();
-  for (const line of Buffer.from(chunk.subarray(5)).toString('latin1').split('\r\n')) {
-    const at = line.indexOf(':');
-    if (at > 0) trailer.append(line.slice(0, at), line.slice(at + 1).trim());
-  }
+  const trailer = trailerParse(chunk.subarray(5));
   if (Number(trailer.get('grpc-status') ?? 0) === 0) return chunk;
   addGrpcDetail(trailer);
-  const text = Buffer.from([...trailer].map(([name, value]) => `${name}: ${value}\r\n`).join(''), 'latin1');
-  const envelope = Buffer.alloc(5 + text.byteLength);
-  envelope.writeUInt8(GRPC_WEB_TRAILER_FLAG, 0);
-  envelope.writeUInt32BE(text.byteLength, 1);
-  text.copy(envelope, 5);
-  return envelope;
-}
-
-async function* once(bytes: Uint8Array): AsyncIterable<Uint8Array> {
-  yield bytes;
+  return encodeEnvelope(trailerFlag, trailerSerialize(trailer));
 }

@@ -1,4 +1,5 @@
-import { Code, type ConnectError } from '@connectrpc/connect';
+import type { ConnectError } from '@connectrpc/connect';
+import { codeToString } from '@connectrpc/connect/protocol-connect';
 import { ErrorDetailSchema, type ErrorDetail } from '@zkl/protocol';
 import type { Permit } from '../../security/auth/permit.js';
 import type { RpcStream } from './rpc-stream.js';
@@ -48,10 +49,5 @@ export interface RpcCalls {
 /** Converts a `ConnectError` to the transport-independent outcome of a failed call. */
 export function refusalOf(error: ConnectError): Extract<CallAnswer, { kind: 'refused' }> {
   const [detail] = error.findDetails(ErrorDetailSchema);
-  return { kind: 'refused', code: nameOf(error.code), message: error.rawMessage, detail };
-}
-
-/** Converts a status code to its name on the wire: `NotFound` becomes `not_found`. */
-function nameOf(code: Code): string {
-  return (Code[code] ?? 'Unknown').replaceAll(/(?<=.)[A-Z]/g, '_$&').toLowerCase();
+  return { kind: 'refused', code: codeToString(error.code), message: error.rawMessage, detail };
 }

@@ -1,10 +1,11 @@
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { AttachResponseSchema, ChangeType, WatchBatchSchema, WatchResponseSchema } from '@zkl/protocol';
+import { FRAME_HEAD_BYTES } from '@zkl/wire';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { EncodedBatch } from '../../coordination/watch/shared-events.js';
 import { decodeBatch } from '../../testing/test-tree.js';
-import { frameOf, PREFIX_BYTES } from '../grpc/grpc-body.js';
+import { frameOf } from '../grpc/grpc-body.js';
 import { batchFrame, batchFrameHead, eventsFrame, sharedFrame } from './watch-event-frames.js';
 
 const ids = fc.array(fc.oneof(fc.integer({ min: 1, max: 300 }), fc.integer({ min: 1, max: 0xffff_ffff })), {
@@ -47,7 +48,9 @@ it('makes the same frame of a batch in one part and in two, for one stream after
 
 it('makes a WatchResponse of a batch without ids', () => {
   const one = batchOf([{ path: '/a' }]);
-  expect(fromBinary(WatchResponseSchema, batchFrame(one, []).subarray(PREFIX_BYTES)).batch).toEqual(decodeBatch(one));
+  expect(fromBinary(WatchResponseSchema, batchFrame(one, []).subarray(FRAME_HEAD_BYTES)).batch).toEqual(
+    decodeBatch(one),
+  );
 });
 
 it('is the same bytes for streams whose watches have the same ids', () => {
