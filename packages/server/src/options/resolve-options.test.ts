@@ -99,6 +99,10 @@ describe('resolveOptions', () => {
     );
   });
 
+  it.each(['connectionsMax', 'connectionsPerAddressMax', 'http2StreamsMax'])('refuses 0 for limits.%s', (name) => {
+    expect(problemsOf({ limits: { [name]: 0 } })).toContain('allowed: an integer, 1 .. 1,000,000');
+  });
+
   it('names key, value, range and origin of what is out of range, all at once', () => {
     const origins = new Map([['limits.valueBytesMax', '--limits-value-bytes-max']]);
     const input = { limits: { valueBytesMax: -5 }, logLevel: 'loud' as never };

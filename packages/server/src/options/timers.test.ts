@@ -13,7 +13,7 @@ it.each(times.map(({ key }) => key))('takes no %s that a timer cannot wait for',
 });
 
 it('takes no time for a port that a timer cannot wait for', () => {
-  for (const [name, { max }] of Object.entries(PORT_LIMITS)) {
-    if (name.endsWith('Ms')) expect(max, name).toBeLessThanOrEqual(TIMER_MS_MAX);
+  for (const [name, value] of Object.entries(PORT_LIMITS)) {
+    if (name.endsWith('Ms')) expect(value, name).toBeLessThanOrEqual(TIMER_MS_MAX);
   }
 });

@@ -14,7 +14,7 @@ import { FRAME } from './frames/frame.js';
 import { PEER_PROTOCOL_VERSIONS } from './connection/handshake.js';
 import { encodeMessage } from './messages/message-codec.js';
 import { PeerError } from './peer-error.js';
-import { resolvePeerLimits, type PeerLimits } from './peer-limits.js';
+import { PEER_LIMITS, type PeerLimits } from './peer-limits.js';
 import { RecordedEvents, TestCluster, until } from '../testing/peer-cluster.js';
 
 const closers: (() => void | Promise<void>)[] = [];
@@ -172,14 +172,7 @@ describe('a peer that breaks the protocol after the handshake', () => {
       hooks: EMPTY_HANDSHAKE_HOOKS,
     };
     const address = { host: '127.0.0.1', port: cluster.get(1).port.address.port };
-    const link = await dialPeer(
-      1,
-      address,
-      { kind: 'messages' },
-      local,
-      resolvePeerLimits(),
-      new AbortController().signal,
-    );
+    const link = await dialPeer(1, address, { kind: 'messages' }, local, PEER_LIMITS, new AbortController().signal);
     closers.push(() => link.frames.close(new PeerError('LINK_CLOSED', 'the test is over')));
     const ended = new Promise<PeerError>((resolve) => {
       link.frames.onClosed(resolve);

@@ -29,7 +29,7 @@ export interface TcpPeerTransportOptions {
   readonly secret: string | undefined;
   readonly security?: PeerSecurity | undefined;
   readonly logger: Logger;
-  /** Overrides for timeouts and size limits. `PEER_LIMITS` has the defaults and valid ranges. */
+  /** Overrides for timeouts and size limits. `PEER_LIMITS` has the defaults. */
   readonly limits?: PeerLimits | undefined;
   /** Supplies and checks the handshake info. Default: every authenticated member is accepted. */
   readonly hooks?: HandshakeHooks | undefined;

@@ -13,6 +13,7 @@ export type { ServerOptions } from '../options/resolve-options.js';
 export type { OtherListener } from '../api/port/shared-port.js';
 export type { ServerStatus } from '../api/services/cluster-service.js';
 export type { ServerDependencies } from '../compose/server-dependencies.js';
+export { PEER_LIMITS } from '../peer/peer-limits.js';
 export { bootstrapRestoredData } from '../backup/restore/bootstrap-restored-data.js';
 export { resolveOptions };
 export { restoreEpoch } from '../backup/restore/restore-epoch.js';

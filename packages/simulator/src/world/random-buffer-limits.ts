@@ -1,5 +1,5 @@
 import type { ClientBounds } from '@zkl/client-sdk/internal/channels';
-import type { ServerBounds } from '@zkl/server/testing';
+import { PEER_LIMITS, type ServerBounds } from '@zkl/server/testing';
 import { Random } from '@zkl/testing/virtual-time';
 
 /**
@@ -68,11 +68,11 @@ export function drawWorldBounds(seed: number): WorldBounds {
       keptStateBytesMax: new Random(seed, 2_311).pick([0, 0, 0, 4_000, undefined]),
       node: { windowBytes: new Random(seed, 2_331).pick([2_000, 1 << 25, 1 << 25]) },
       peers: {
-        forwardsMax: random.pick([1, 3, undefined]),
-        forwardBytesMax: random.pick([1, 300, undefined]),
+        forwardsMax: random.pick([1, 3, PEER_LIMITS.forwardsMax]),
+        forwardBytesMax: random.pick([1, 300, PEER_LIMITS.forwardBytesMax]),
         // Each snapshot frame costs a round trip, so tiny frames would make transfers time out.
-        snapshotFrameBytes: random.pick([1_000, undefined]),
-        snapshotReadAheadBytes: random.pick([1, 2_000, undefined]),
+        snapshotFrameBytes: random.pick([1_000, PEER_LIMITS.snapshotFrameBytes]),
+        snapshotReadAheadBytes: random.pick([1, 2_000, PEER_LIMITS.snapshotReadAheadBytes]),
       },
     },
     client: {

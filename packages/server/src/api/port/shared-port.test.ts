@@ -196,12 +196,6 @@ describe('caps', () => {
     const { port } = await open({ requestTimeoutMs: 1_000, headersTimeoutMs: 5_000 });
     expect((await get1(port, '/')).status).toBe(200);
   });
-
-  it('names a limit that is out of its range', async () => {
-    await expect(open({ http2StreamsMax: 0 })).rejects.toThrow(
-      'limits.http2StreamsMax is 0, but must be an integer from 1 to 1000000',
-    );
-  });
 });
 
 describe('opening and closing', () => {

@@ -21,7 +21,7 @@ import { silentLogger } from '../../base/logging/logger.js';
 import { CHARGES, type ChargedSocket } from '../../coordination/client-limits/connection-usage.js';
 import { Owners } from '../../coordination/client-limits/per-owner-accounting.js';
 import { portErrorOf } from '../../base/errors/port-error.js';
-import { PORT_LIMITS, resolvePortLimits, type PortLimits, type ResolvedPortLimits } from '../../options/port-limits.js';
+import { PORT_LIMITS, type PortLimits, type ResolvedPortLimits } from '../../options/port-limits.js';
 import { sniffProtocol } from './protocol-sniffer.js';
 import { protocolTable, type Protocol, type ProtocolHandler } from './protocol-handler-table.js';
 import { TlsMemory } from './tls-memory-limit.js';
@@ -44,7 +44,7 @@ export interface SharedPortOptions {
   readonly host: string;
   /** The TCP port. With 0 the operating system chooses a free one. */
   readonly port: number;
-  /** Connection and HTTP limits. See `PORT_LIMITS` for defaults and ranges. */
+  /** Connection and HTTP limits. See `PORT_LIMITS` for the defaults. */
   readonly limits: PortLimits;
   /** The table that client connections are charged to. Default: one of the port's own. */
   readonly owners?: Owners;
@@ -126,10 +126,10 @@ export interface SharedPort {
  * requirements, and hands the socket to that protocol's handler. Connections of an unknown protocol
  * are closed.
  *
- * Rejects with a `PortError`, or with an `OptionRangeError` if a limit is out of range.
+ * Rejects with a `PortError`.
  */
 export async function listenSharedPort(options: SharedPortOptions): Promise<SharedPort> {
-  const port = new ListeningPort(options, resolvePortLimits(options.limits));
+  const port = new ListeningPort(options, { ...PORT_LIMITS, ...options.limits });
   await port.listen();
   return port;
 }
@@ -175,7 +175,7 @@ class ListeningPort implements SharedPort {
       options.owners ?? new Owners({ connections: limits.connectionsMax }, silentLogger),
       this.#descriptors,
     );
-    this.#tlsMemory = limits.connectionsMax === PORT_LIMITS.connectionsMax.default ? new TlsMemory() : undefined;
+    this.#tlsMemory = limits.connectionsMax === PORT_LIMITS.connectionsMax ? new TlsMemory() : undefined;
     const guard = new Http2Guard(limits);
     this.#protocols = protocolTable({
       http1: { accept: (socket, head) => this.#acceptHttp1(socket, head) },

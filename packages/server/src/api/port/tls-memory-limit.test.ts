@@ -3,7 +3,7 @@ import { Socket } from 'node:net';
 import { expect, it } from 'vitest';
 import { silentLogger } from '../../base/logging/logger.js';
 import { Owners } from '../../coordination/client-limits/per-owner-accounting.js';
-import { resolvePortLimits } from '../../options/port-limits.js';
+import { PORT_LIMITS } from '../../options/port-limits.js';
 import { ConnectionCaps } from './connection-caps.js';
 import { DescriptorReserve } from './descriptor-reserve.js';
 import { TlsMemory, type Capacity } from './tls-memory-limit.js';
@@ -52,7 +52,7 @@ it('lets clients reconnect although the memory has not shrunk', () => {
 
 it('keeps the reserve for an address with few connections', () => {
   const caps = new ConnectionCaps(
-    resolvePortLimits({}),
+    PORT_LIMITS,
     new Owners({ connections: 100 }, silentLogger),
     new DescriptorReserve(1),
   );

@@ -13,7 +13,7 @@ import { dialPeer } from '../../peer/connection/dial.js';
 import { INCARNATION_BYTES } from '../../peer/messages/handshake-codec.js';
 import { PEER_PROTOCOL_VERSIONS, type LocalIdentity } from '../../peer/connection/handshake.js';
 import { PeerError, peerErrorOf, type PeerErrorCode } from '../../peer/peer-error.js';
-import { resolvePeerLimits } from '../../peer/peer-limits.js';
+import { PEER_LIMITS } from '../../peer/peer-limits.js';
 import { peerSecurityOf } from '../../peer/connection/peer-security.js';
 import { EMPTY_HANDSHAKE_HOOKS } from '../../peer/connection/empty-handshake-hooks.js';
 import { ServerTls } from '../../security/tls/server-tls.js';
@@ -120,7 +120,7 @@ export class OldServers {
     // record the probe as a real peer.
     const local = { ...this.#local, id: id === SERVER_ID_MAX ? id - 1 : SERVER_ID_MAX };
     try {
-      const dialled = await dialPeer(id, address, { kind: 'messages' }, local, resolvePeerLimits(), this.#signal, true);
+      const dialled = await dialPeer(id, address, { kind: 'messages' }, local, PEER_LIMITS, this.#signal, true);
       dialled.frames.close(new PeerError('LINK_CLOSED', 'the connection was only a probe by a restore'));
       return dialled.remote.info;
     } catch (error) {

@@ -3,7 +3,6 @@ import { LogStoreError, type LogStoreErrorCode } from '@zkl/log-store';
 import { DESCRIPTOR_ADVICE, isOutOfDescriptors } from '@zkl/log-store/internal';
 import { OtherLimitsError } from '@zkl/state-machine';
 import { PortError, type PortErrorCode } from './port-error.js';
-import { OptionRangeError } from '../bounded-options.js';
 import { ServerError, type ServerErrorCode } from './server-error.js';
 
 const PORT_CODES: Readonly<Record<PortErrorCode, ServerErrorCode>> = {
@@ -69,7 +68,6 @@ function isDeniedFile(error: unknown): boolean {
 function codeOf(error: unknown): ServerErrorCode {
   if (error instanceof PortError) return PORT_CODES[error.code];
   if (isDeniedFile(error)) return 'DATA_FOLDER_UNUSABLE';
-  if (error instanceof OptionRangeError) return 'CONFIGURATION';
   if (error instanceof LogStoreError) {
     const code = LOG_STORE_CODES[error.code];
     if (code !== undefined) return code;

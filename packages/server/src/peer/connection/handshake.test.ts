@@ -18,11 +18,11 @@ import {
 } from '../messages/handshake-codec.js';
 import { PEER_PROTOCOL_VERSIONS, type LocalIdentity } from './handshake.js';
 import { PeerError, type PeerErrorCode } from '../peer-error.js';
-import { resolvePeerLimits } from '../peer-limits.js';
+import { PEER_LIMITS } from '../peer-limits.js';
 import { EMPTY_HANDSHAKE_HOOKS } from './empty-handshake-hooks.js';
 import { RecordedEvents, TestCluster, until } from '../../testing/peer-cluster.js';
 
-const limits = resolvePeerLimits();
+const limits = PEER_LIMITS;
 const clusters: TestCluster[] = [];
 const links: Dialled[] = [];
 
