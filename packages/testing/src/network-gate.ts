@@ -29,10 +29,6 @@ export class NetworkGate {
     this.#scope = scope;
   }
 
-  get isOpen(): boolean {
-    return this.#open;
-  }
-
   /** Runs `step` after all earlier steps, and always in a later event loop iteration. */
   pass(step: () => void): void {
     this.#lastDueMs = Math.max(this.#lastDueMs, performance.now() + this.#delayMs);

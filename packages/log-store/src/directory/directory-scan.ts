@@ -29,7 +29,6 @@ export interface BadSnapshot {
 
 /** The result of a read-only scan of a data directory: its contents and its problems. */
 export interface DirectoryScan {
-  readonly isNew: boolean;
   /** The names of unfinished temporary files. */
   readonly temporary: readonly string[];
   /** The segments that an installed snapshot has replaced. They are not included in `log`. */
@@ -90,7 +89,6 @@ export async function scanDirectory(
   if (unreachable) lists.truncate(start);
   for (const block of salvaged) lists.push(block);
   return {
-    isNew,
     temporary: names.filter((name) => name.endsWith(TEMPORARY_SUFFIX)),
     replacedSegments: numbered.filter(({ sequence }) => sequence < cut).map(({ name }) => name),
     hardState,

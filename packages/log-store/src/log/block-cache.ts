@@ -27,10 +27,6 @@ export class BlockCache {
     this.#maxBytes = maxBytes;
   }
 
-  get sizeBytes(): number {
-    return this.#bytes;
-  }
-
   push(block: Block): void {
     const last = this.#blocks.at(-1);
     invariant(

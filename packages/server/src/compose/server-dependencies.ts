@@ -81,8 +81,6 @@ export interface ServerDependencies {
    * The only initial member may then admit others without a restart. Default: false.
    */
   readonly restartsAsExisting?: boolean | undefined;
-  /** How often watched files are read, in milliseconds. Default: every 10 s. */
-  readonly reloadEveryMs?: number | undefined;
   /** Overrides internal queue limits and delays. Default: the production values. */
   readonly bounds?: Partial<ServerBounds> | undefined;
 }

@@ -97,7 +97,7 @@ export class LocalServer implements ServerBackend {
       bound.warn({ event: 'option_doubtful', option: key }, `${key}: ${warning}`);
     }
     warnIfMemoryLow(bound);
-    const files = new WatchedFiles(bound, dependencies.reloadEveryMs);
+    const files = new WatchedFiles(bound);
     try {
       const openStore = () => openStoreOf(dependencies, options, bound);
       const complete = options.tls.mode === 'auto' ? await withAutoCertificates(options, openStore) : options;

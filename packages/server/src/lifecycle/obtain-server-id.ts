@@ -44,7 +44,7 @@ export async function obtainServerId(
   dependencies: ServerDependencies,
   timeoutMs = dependencies.waitForAddress === true ? Infinity : JOIN_TIMEOUT_MS,
 ): Promise<ServerId> {
-  const files = new WatchedFiles(logger, dependencies.reloadEveryMs);
+  const files = new WatchedFiles(logger);
   try {
     const stored = await storedServerIdOf(dependencies, options);
     // If the configured id differs from the stored one, opening the directory reports that.

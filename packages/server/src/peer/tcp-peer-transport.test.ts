@@ -289,16 +289,6 @@ describe('two processes of one id', () => {
 });
 
 describe('a running transport', () => {
-  it('measures round trips', { tags: 'slow' }, async () => {
-    const cluster = await open([1, 2]);
-    // On loopback a pong can arrive before the stepped clock advances, so let time pass in between.
-    cluster.get(1).transport.on('ping', () => queueMicrotask(() => vi.advanceTimersByTime(5)));
-    await cluster.start();
-    await until(() => (cluster.get(1).transport.roundTripMs(2) ?? 0) > 0);
-    expect(cluster.get(1).transport.roundTripMs(2)).toBeLessThan(1_000);
-    expect(cluster.get(1).transport.roundTripMs(9)).toBeUndefined();
-  });
-
   it('sends what was sent before it stops', async () => {
     const cluster = await open([1, 2]);
     const events = await cluster.start();

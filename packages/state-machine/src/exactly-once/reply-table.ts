@@ -39,10 +39,6 @@ export class ReplyTable {
   readonly #arena = new Arena((slot, ref) => this.#rows.set(slot, REF, ref));
   readonly #hasher = new WordHasher();
 
-  get count(): number {
-    return this.#rows.count;
-  }
-
   /**
    * Stores an encoded result as the reply to a request, and returns its slot. `idA` and `idB` are
    * the hash of the client id, which goes into the state's hash.

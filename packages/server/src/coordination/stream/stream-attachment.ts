@@ -112,10 +112,6 @@ export class StreamAttachment {
     return this.#timeoutMs > 0 && this.#hello?.endsWithConnection === true;
   }
 
-  get attached(): boolean {
-    return this.#state === 'attached';
-  }
-
   begin(hello: StreamHello): void {
     const failure = helloFailure(hello);
     if (failure !== undefined) return this.#fail(failure);

@@ -34,9 +34,6 @@ type InternalFrame =
   | { readonly kind: 'linkPong'; readonly nonce: number }
   | { readonly kind: 'refusal'; readonly error: PeerError };
 
-/** The weight of the newest sample in the moving average of the round-trip time. */
-const ROUND_TRIP_WEIGHT = 0.25;
-
 /**
  * One of the two connections with a peer, after the handshake. It decodes frames and checks
  * liveness with pings. Messages flow only from the dialling server to the accepting one, but pings
@@ -46,12 +43,8 @@ export class PeerLink {
   readonly frames: FrameSocket;
   /** Identifies the peer's process: a random value that changes when the peer restarts. */
   readonly incarnation: string;
-  /** The moving average of the ping round-trip time. Undefined until the first pong arrives. */
-  roundTripMs: number | undefined;
   readonly #silentIntervalsMax: number;
   #silentIntervals = 0;
-  #pingNonce = 0;
-  #pingedAtMs = 0;
 
   constructor(frames: FrameSocket, incarnation: string, silentIntervalsMax: number) {
     this.frames = frames;
@@ -76,9 +69,8 @@ export class PeerLink {
       // Outside the `try`, so that a bug in a handler is not reported as a protocol error by the
       // peer.
       if (event.kind === 'linkPing') this.#write(FRAME.linkPong, event.nonce);
-      else if (event.kind === 'linkPong') this.#onPong(event.nonce);
       else if (event.kind === 'refusal') this.frames.close(event.error);
-      else onEvent?.(event);
+      else if (event.kind !== 'linkPong') onEvent?.(event);
     });
   }
 
@@ -100,9 +92,8 @@ export class PeerLink {
   }
 
   ping(): void {
-    this.#pingNonce = (this.#pingNonce + 1) >>> 0;
-    this.#pingedAtMs = performance.now();
-    this.#write(FRAME.linkPing, this.#pingNonce);
+    // Any received byte shows that the peer is alive, so pongs are not matched to pings.
+    this.#write(FRAME.linkPing, 0);
   }
 
   /** Pings the peer, and resolves with whether any data arrives from it within `timeoutMs`. */
@@ -125,13 +116,6 @@ export class PeerLink {
       const unsubscribe = this.frames.onClosed(() => finish(false));
       this.ping();
     });
-  }
-
-  #onPong(nonce: number): void {
-    if (nonce !== this.#pingNonce) return;
-    const sampleMs = performance.now() - this.#pingedAtMs;
-    const beforeMs = this.roundTripMs ?? sampleMs;
-    this.roundTripMs = beforeMs + (sampleMs - beforeMs) * ROUND_TRIP_WEIGHT;
   }
 
   #write(kind: number, nonce: number): void {
