@@ -1,4 +1,4 @@
-import type { ErrorCode, Quota, SessionId, Stat, Zxid } from '@zkl/wire';
+import type { ErrorCode, Quota, SessionId, Stat, Zxid, ChildAnswer, NodeRef } from '@zkl/wire';
 
 /** The result of a failed read, with a code such as NO_NODE or BAD_ARGUMENTS. */
 export interface ReadError {
@@ -18,14 +18,6 @@ export interface ExistsAnswer {
   readonly kind: 'exists';
   /** The znode's stat, or undefined if the znode does not exist. */
   readonly stat: Stat | undefined;
-}
-
-export interface ChildEntry {
-  readonly name: string;
-  /** The child's stat, if `withStat` was set. */
-  readonly stat: Stat | undefined;
-  /** A copy of the child's data, if `withData` was set. */
-  readonly data: Uint8Array | null | undefined;
 }
 
 export interface ChildrenOptions {
@@ -48,7 +40,7 @@ export interface ChildrenOptions {
 export interface ChildrenAnswer {
   readonly kind: 'children';
   /** The children, sorted by the UTF-8 bytes of their names. */
-  readonly children: readonly ChildEntry[];
+  readonly children: readonly ChildAnswer[];
   /** True if the znode has more children after this page. */
   readonly more: boolean;
   /** The stat of the parent znode. */
@@ -79,17 +71,11 @@ export interface SessionAnswer {
   readonly attachment: number;
 }
 
-/** Identifies an empty container or expired TTL znode that the leader is to delete. */
-export interface NodeRefAnswer {
-  readonly path: string;
-  readonly czxid: Zxid;
-}
-
 /**
  * A znode whose TTL has expired, with its state at that time. A later write to the znode
  * invalidates the finding.
  */
-export interface ExpiredNodeAnswer extends NodeRefAnswer {
+export interface ExpiredNodeAnswer extends NodeRef {
   readonly mzxid: Zxid;
 }
 

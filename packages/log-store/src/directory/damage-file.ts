@@ -1,6 +1,5 @@
-import { type Disk, type DiskFile, writeAtomically } from '../disk/disk.js';
-import { readWholeFile } from '../disk/disk.js';
-import { isOutOfDescriptors, systemCodeOf } from '../base/errors.js';
+import { writeAtomically, readTextFile, type Disk, type DiskFile } from '../disk/disk.js';
+import { isOutOfDescriptors } from '../base/errors.js';
 import { DAMAGE_FILE, DAMAGED_DIRECTORY } from '../base/format.js';
 
 /**
@@ -15,14 +14,11 @@ import { DAMAGE_FILE, DAMAGED_DIRECTORY } from '../base/format.js';
  */
 export async function readDamage(disk: Disk, directory: string): Promise<string | undefined> {
   try {
-    const { bytes, size } = await readWholeFile(disk, `${directory}/${DAMAGE_FILE}`);
-    const text = Buffer.from(bytes.subarray(0, size)).toString('utf8').trim();
+    const text = (await readTextFile(disk, `${directory}/${DAMAGE_FILE}`, 'utf8'))?.trim();
     return text === '' ? 'damage was found earlier' : text;
   } catch (error) {
     if (isOutOfDescriptors(error)) throw error;
-    return systemCodeOf(error) === 'ENOENT'
-      ? undefined
-      : 'damage was found earlier, and the note about it is unreadable';
+    return 'damage was found earlier, and the note about it is unreadable';
   }
 }
 

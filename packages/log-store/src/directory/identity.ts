@@ -1,8 +1,8 @@
 import type { ServerId } from '@zkl/consensus';
 import { integerFault } from '@zkl/consensus/internal';
 import { checksum } from '../base/bytes.js';
-import { type Disk, readWholeFile, writeAtomically } from '../disk/disk.js';
-import { LogStoreError, refuse, systemCodeOf } from '../base/errors.js';
+import { writeAtomically, readTextFile, type Disk } from '../disk/disk.js';
+import { LogStoreError, refuse } from '../base/errors.js';
 import { FORMAT_MAX, FORMAT_VERSION, META_FILE } from '../base/format.js';
 
 /** The cluster and the server that a data directory belongs to. They never change. */
@@ -58,7 +58,7 @@ async function readMeta(
   disk: Disk,
   directory: string,
 ): Promise<{ readonly identity: FolderIdentity; readonly format: number } | undefined> {
-  const text = await readText(disk, directory);
+  const text = await readTextFile(disk, `${directory}/${META_FILE}`, 'latin1');
   if (text === undefined) return undefined;
   const match = META.exec(text);
   const [, format, clusterId, serverId, check] = match ?? [];
@@ -87,16 +87,6 @@ export async function writeIdentity(
 ): Promise<void> {
   const text = `zkl data folder, format ${format}\ncluster ${identity.clusterId}\nserver ${identity.serverId}\n`;
   await writeAtomically(disk, directory, META_FILE, Buffer.from(`${text}check ${checkOf(text)}\n`, 'utf8'));
-}
-
-async function readText(disk: Disk, directory: string): Promise<string | undefined> {
-  try {
-    const { bytes, size } = await readWholeFile(disk, `${directory}/${META_FILE}`);
-    return Buffer.from(bytes.subarray(0, size)).toString('latin1');
-  } catch (error) {
-    if (systemCodeOf(error) === 'ENOENT') return undefined;
-    throw error;
-  }
 }
 
 function checkOf(text: string): string {

@@ -1,6 +1,5 @@
 import { checksum } from '../base/bytes.js';
-import { type Disk, readWholeFile, writeAtomically } from '../disk/disk.js';
-import { systemCodeOf } from '../base/errors.js';
+import { writeAtomically, readTextFile, type Disk } from '../disk/disk.js';
 import { NOTES_FILE } from '../base/format.js';
 
 /**
@@ -29,7 +28,7 @@ export class Notes {
 
   /** Loads the entries. An unreadable file is treated as missing, and a warning is returned. */
   async open(): Promise<string | undefined> {
-    const text = await readText(this.#disk, this.#directory);
+    const text = await readTextFile(this.#disk, `${this.#directory}/${NOTES_FILE}`, 'utf8');
     const notes = text === undefined ? new Map<string, string>() : parse(text);
     this.#notes = notes ?? new Map();
     if (notes !== undefined) return undefined;
@@ -72,16 +71,6 @@ function parse(text: string): Map<string, string> | undefined {
       return [line.slice(0, at), line.slice(at + 1)];
     }),
   );
-}
-
-async function readText(disk: Disk, directory: string): Promise<string | undefined> {
-  try {
-    const { bytes, size } = await readWholeFile(disk, `${directory}/${NOTES_FILE}`);
-    return Buffer.from(bytes.subarray(0, size)).toString('utf8');
-  } catch (error) {
-    if (systemCodeOf(error) === 'ENOENT') return undefined;
-    throw error;
-  }
 }
 
 function checkOf(text: string): string {

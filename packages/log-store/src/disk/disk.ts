@@ -1,3 +1,5 @@
+import { systemCodeOf } from '../base/errors.js';
+
 /**
  * The file system interface of the store. `nodeDisk` implements it for production, and `MemoryDisk`
  * for simulation and crash tests. Errors carry a system `code` such as ENOENT, EEXIST, ENOSPC or
@@ -86,4 +88,15 @@ export async function writeAtomically(disk: Disk, directory: string, name: strin
   }
   await disk.rename(temporary, `${directory}/${name}`);
   await disk.syncFolder(directory);
+}
+
+/** Reads a whole file as text. Returns undefined if it does not exist. */
+export async function readTextFile(disk: Disk, path: string, encoding: BufferEncoding): Promise<string | undefined> {
+  try {
+    const { bytes, size } = await readWholeFile(disk, path);
+    return Buffer.from(bytes.subarray(0, size)).toString(encoding);
+  } catch (error) {
+    if (systemCodeOf(error) === 'ENOENT') return undefined;
+    throw error;
+  }
 }

@@ -47,7 +47,7 @@ export class MemoryDisk {
       open: (path, mode) =>
         run({ kind: 'open', path }, () => this.#open(path, mode, run, () => incarnation === this.#incarnation)),
       list: (directory) => run({ kind: 'list', path: directory }, () => this.#list(directory)),
-      makeFolder: (directory) => run({ kind: 'makeFolder', path: directory }, () => this.#makeFolder(directory)),
+      makeFolder: (directory) => run({ kind: 'makeFolder', path: directory }, () => this.#addDirectories(directory)),
       rename: (from, to) => run({ kind: 'rename', path: from }, () => this.#rename(from, to)),
       remove: (path) => run({ kind: 'remove', path }, () => this.#remove(path)),
       syncFolder: (directory) => run({ kind: 'syncFolder', path: directory }, () => this.#syncFolder(directory)),
@@ -194,11 +194,7 @@ export class MemoryDisk {
     return names.sort();
   }
 
-  /** Creates a directory, which is durable immediately, because no test depends on losing one. */
-  #makeFolder(directory: string): void {
-    this.#addDirectories(directory);
-  }
-
+  /** New directories are durable immediately, because no test depends on losing one. */
   #addDirectories(directory: string): void {
     for (let path = directory; path !== ''; path = parentOf(path)) this.#directories.add(path);
   }

@@ -1,4 +1,4 @@
-import { compareZxids, type Zxid } from '@zkl/wire';
+import { compareZxids, nameHash, nameHashStep, type Zxid } from '@zkl/wire';
 import { ELECTION_MARK } from '../election-parent-marker.js';
 import * as c from './change-fields.js';
 
@@ -30,9 +30,9 @@ export class LostValues {
     let parent = hash;
     for (let i = start; i < start + rows[at + c.PATH_LENGTH]!; i++) {
       if (ring[i] === SLASH) this.#note((parent = hash), rows, at);
-      hash = mix(hash, ring[i]!);
+      hash = nameHashStep(hash, ring[i]!);
     }
-    this.#note(mix(parent, SLASH), rows, at);
+    this.#note(nameHashStep(parent, SLASH), rows, at);
   }
 
   through(root: Uint8Array): Zxid {
@@ -76,14 +76,7 @@ function hasValue(rows: Int32Array, at: number, ring: Uint8Array): boolean {
 }
 
 export function hashOf(bytes: Uint8Array, start = 0, end = bytes.length): number {
-  let hash = HASH_START;
-  for (let i = start; i < end; i++) hash = mix(hash, bytes[i]!);
-  return hash;
-}
-
-/** One step of FNV-1a. */
-function mix(hash: number, byte: number): number {
-  return Math.imul(hash ^ byte, 0x01000193);
+  return nameHash(bytes, start, end, HASH_START);
 }
 
 function slotOf(hash: number): number {

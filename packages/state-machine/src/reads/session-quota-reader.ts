@@ -1,4 +1,4 @@
-import { MODE_CONTAINER, OPEN_ACL, readUtf8, type Acl, type SessionId, type Zxid } from '@zkl/wire';
+import { MODE_CONTAINER, OPEN_ACL, readUtf8, type Acl, type SessionId, type Zxid, type NodeRef } from '@zkl/wire';
 import { PathBuilder } from '../history/change-recorder.js';
 import { COUNT_NODES_MAX } from '../limits.js';
 import { isJobQueue, JOB_QUEUE, SCHEDULE_MARK } from '../locks/lock-names.js';
@@ -8,7 +8,6 @@ import type {
   ExpiredNodeAnswer,
   JobScan,
   NamedReap,
-  NodeRefAnswer,
   QuotaAnswer,
   ReadError,
   SessionAnswer,
@@ -110,7 +109,7 @@ export class StateReader {
     return this.#state.store.inOrderOfCreation(extras.ephemerals(slot)).map((node) => this.#pathOf(node));
   }
 
-  *newestEphemerals(id: SessionId): IterableIterator<NodeRefAnswer> {
+  *newestEphemerals(id: SessionId): IterableIterator<NodeRef> {
     const { store } = this.#state;
     const slot = store.extras.sessions.find(id.epoch, id.counter);
     if (slot === NO_SLOT) return;
@@ -118,7 +117,7 @@ export class StateReader {
     for (let node = newest.next(); node !== undefined; node = newest.next()) yield* this.#refs([node]);
   }
 
-  emptyContainers(limit: number, isDue: (pzxid: Zxid) => boolean): NodeRefAnswer[] {
+  emptyContainers(limit: number, isDue: (pzxid: Zxid) => boolean): NodeRef[] {
     return this.#refs(this.#state.store.extras.emptyContainers(limit, isDue));
   }
 
@@ -135,7 +134,7 @@ export class StateReader {
       .flatMap(({ requestId, result }) => (result.kind === 'reaped' ? [{ requestId, zxid: result.zxid }] : []));
   }
 
-  #refs(nodes: readonly number[]): NodeRefAnswer[] {
+  #refs(nodes: readonly number[]): NodeRef[] {
     return nodes.map((node) => ({ path: this.#pathOf(node), czxid: this.#state.store.stat(node).czxid }));
   }
 

@@ -1,13 +1,6 @@
-import { type Name, PATH_BYTES_MAX, PathScanner, utf8Length, writeUtf8 } from '@zkl/wire';
+import { PATH_BYTES_MAX, PathScanner, utf8Length, writeUtf8, type Name, type ChildAnswer } from '@zkl/wire';
 import { PAGE_BYTES_DEFAULT, PAGE_CHILDREN_DEFAULT, PAGE_CHILDREN_MAX } from '../limits.js';
-import type {
-  ChildEntry,
-  ChildrenAnswer,
-  ChildrenOptions,
-  ExistsAnswer,
-  NodeAnswer,
-  ReadError,
-} from '../read-result-types.js';
+import type { ChildrenAnswer, ChildrenOptions, ExistsAnswer, NodeAnswer, ReadError } from '../read-result-types.js';
 import { NO_SLOT } from '../store/slot-hash-index.js';
 import type { ZnodeStore } from '../store/znode-store.js';
 
@@ -63,8 +56,8 @@ export class TreeReader {
     return { kind: 'children', children, more: children.length < slots.length, stat: this.#store.stat(node) };
   }
 
-  #page(slots: readonly number[], limit: number, maxBytes: number, options: ChildrenOptions): ChildEntry[] {
-    const children: ChildEntry[] = [];
+  #page(slots: readonly number[], limit: number, maxBytes: number, options: ChildrenOptions): ChildAnswer[] {
+    const children: ChildAnswer[] = [];
     let bytes = 0;
     for (const slot of slots) {
       if (children.length === limit) break;

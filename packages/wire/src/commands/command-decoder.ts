@@ -78,7 +78,10 @@ function commandOf(reader: CommandReader, end: number): Command {
   const { bytes, expectedVersion } = reader;
   switch (reader.kind) {
     case k.KIND_CREATE:
-      return createOf(reader);
+    case k.KIND_SET:
+    case k.KIND_DELETE:
+    case k.KIND_DELETE_RECURSIVE:
+      return operationOf(reader) as Command;
     case k.KIND_CREATE_WITH_PARENTS:
       return { ...createOf(reader), kind: 'createWithParents', requiredDepth: reader.requiredDepth };
     case k.KIND_PUT:
@@ -86,12 +89,6 @@ function commandOf(reader: CommandReader, end: number): Command {
       const ttl = reader.kind === k.KIND_PUT ? undefined : { ttlMs: reader.ttlMs };
       return { kind: 'put', path: pathOf(reader), data: dataOf(reader), requiredDepth: reader.requiredDepth, ...ttl };
     }
-    case k.KIND_SET:
-      return { kind: 'set', path: pathOf(reader), data: dataOf(reader), expectedVersion };
-    case k.KIND_DELETE:
-      return { kind: 'delete', path: pathOf(reader), expectedVersion };
-    case k.KIND_DELETE_RECURSIVE:
-      return { kind: 'deleteRecursive', path: pathOf(reader), expectedVersion };
     case k.KIND_TRANSACTION:
       return transactionOf(reader, end);
     case k.KIND_SET_QUOTA:

@@ -1,5 +1,5 @@
 import { create, toBinary } from '@bufbuild/protobuf';
-import { WatchRequestSchema, WatchResponseSchema, type WatchRequest } from '@zkl/protocol';
+import { WatchRequestSchema, WatchResponseSchema } from '@zkl/protocol';
 import type { Permit } from '../../security/auth/permit.js';
 import { rejected } from '../../base/errors/request-failure.js';
 import type { UnaryRequests } from '../services/unary-requests.js';
@@ -8,7 +8,7 @@ import { openWatch } from '../../coordination/watch/open-watch.js';
 import type { SessionStreamDependencies } from '../../coordination/stream/stream-dependencies.js';
 import type { Watcher } from '../../coordination/watch/watcher.js';
 import { frameOf } from './grpc-body.js';
-import { decodeRequest } from '../rpc/request-decoding-limits.js';
+import { tryDecodeRequest } from '../rpc/request-decoding-limits.js';
 import type { RpcStream } from '../rpc/rpc-stream.js';
 import { WatchCallOutput } from './watch-call-output.js';
 
@@ -45,7 +45,7 @@ export function serveWatch(
     onMessage: (bytes) => {
       clearTimeout(timer);
       if (watcher !== undefined) return sink.end(NOT_ONE_REQUEST);
-      const request = decode(bytes);
+      const request = tryDecodeRequest(WatchRequestSchema, bytes);
       if (request === undefined) return sink.end(rejected('MARSHALLING_ERROR'));
       const start = unary.closedToWatch(request.history) ?? watchStartOf(request);
       if ('code' in start) return sink.end(start);
@@ -67,12 +67,4 @@ export function serveWatch(
       if (watcher !== undefined) hub.remove(watcher);
     },
   });
-}
-
-function decode(bytes: Uint8Array): WatchRequest | undefined {
-  try {
-    return decodeRequest(WatchRequestSchema, bytes);
-  } catch {
-    return undefined;
-  }
 }

@@ -52,6 +52,18 @@ export function decodeRequest<Schema extends DescMessage>(schema: Schema, bytes:
   }
 }
 
+/** As `decodeRequest`, but returns undefined for a message that it refuses. */
+export function tryDecodeRequest<Schema extends DescMessage>(
+  schema: Schema,
+  bytes: Uint8Array,
+): MessageShape<Schema> | undefined {
+  try {
+    return decodeRequest(schema, bytes);
+  } catch {
+    return undefined;
+  }
+}
+
 /** Throws a `ConnectError` unless a binary request is certain to be cheap to decode. */
 export function checkBinary(schema: DescMessage, bytes: Uint8Array): void {
   if (bytes.byteLength <= ELEMENTS_MAX) return;

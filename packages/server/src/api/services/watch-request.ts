@@ -1,7 +1,8 @@
 import { ChangeType as ProtoChangeType, WatchScope as ProtoWatchScope, type WatchRequest } from '@zkl/protocol';
+import type { WatchScope, ChangeType } from '@zkl/wire';
 import { badArguments, type Failure } from '../../base/errors/request-failure.js';
 import { PROGRESS_INTERVAL_MS } from '../../coordination/watch/progress-interval.js';
-import { ALL_TYPES, TYPE_BITS, type ChangeType, type WatchScope } from '../../coordination/watch/watch-spec.js';
+import { ALL_TYPES, TYPE_BITS } from '../../coordination/watch/watch-spec.js';
 import type { WatchStart } from '../../coordination/watch/watch-hub.js';
 import { pathFailure } from './request-checks.js';
 import { zxidFromBigint } from '../../base/zxid-codec.js';

@@ -4,8 +4,8 @@
 import type { Zxid } from '@zkl/consensus';
 import { ChangeType as ProtoChangeType } from '@zkl/protocol';
 import type { ChangeView, Stat } from '@zkl/state-machine';
-import type { ByteWriter } from '@zkl/wire';
-import { FLAG_DATA, FLAG_PREVIOUS, FLAG_STAT, type ChangeType } from './watch-spec.js';
+import type { ByteWriter, ChangeType } from '@zkl/wire';
+import { FLAG_DATA, FLAG_PREVIOUS, FLAG_STAT } from './watch-spec.js';
 
 const TYPES: Readonly<Record<ChangeType, ProtoChangeType>> = {
   created: ProtoChangeType.CREATED,

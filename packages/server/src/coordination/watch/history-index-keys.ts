@@ -1,6 +1,7 @@
 // The hashes under which `HistoryIndex` stores a change and looks up a watch. If a change matches a
 // watch, they have a key in common. The reverse does not hold.
-import { TYPE_BITS, type ChangeType, type WatchScope, type WatchSpec } from './watch-spec.js';
+import { nameHashStep, type WatchScope, type ChangeType } from '@zkl/wire';
+import { TYPE_BITS, type WatchSpec } from './watch-spec.js';
 
 export const KEY_BITS = 22;
 
@@ -12,7 +13,6 @@ const DEPTH_MAX = 29;
 const SCOPE_BITS: Readonly<Record<WatchScope, number>> = { node: 8, children: 16, subtree: 32 };
 const SLASH = 47;
 const FNV_OFFSET = 0x811c9dc5 | 0;
-const FNV_PRIME = 0x01000193;
 
 /** Adds the keys of a change: for its znode, its parent and its ancestors. The path is in UTF-8. */
 export function addChangeKeys(keys: { add(key: number): void }, type: ChangeType, path: Uint8Array): void {
@@ -21,7 +21,7 @@ export function addChangeKeys(keys: { add(key: number): void }, type: ChangeType
   for (let at = 1, depth = 0; at < path.length; depth += 1) {
     const parent = hash;
     do {
-      hash = extendHash(hash, path[at]!);
+      hash = nameHashStep(hash, path[at]!);
       at += 1;
     } while (at < path.length && path[at] !== SLASH);
     if (depth <= DEPTH_MAX) keys.add(keyOf(parent, SCOPE_BITS.subtree | typeBit));
@@ -44,11 +44,7 @@ export function watchKeys({ scope, path, types }: WatchSpec): number[] {
 
 /** FNV-1a without the leading slash, so that a path's hash extends that of each ancestor. */
 function hashOf(path: string): number {
-  return Buffer.from(path.slice(1)).reduce(extendHash, FNV_OFFSET);
-}
-
-function extendHash(hash: number, byte: number): number {
-  return Math.imul(hash ^ byte, FNV_PRIME);
+  return Buffer.from(path.slice(1)).reduce(nameHashStep, FNV_OFFSET);
 }
 
 /** Multiplicative hashing: the high bits of the product depend on all bits of the input. */

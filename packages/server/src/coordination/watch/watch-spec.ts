@@ -1,10 +1,4 @@
-/**
- * Which znodes a watch covers: the znode at its path, that znode's children, or its whole subtree.
- */
-export type WatchScope = 'node' | 'children' | 'subtree';
-
-/** The kind of change to a znode. */
-export type ChangeType = 'created' | 'set' | 'deleted';
+import type { WatchScope, ChangeType } from '@zkl/wire';
 
 /** The bit for each change type in a watch's `types` filter. */
 export const TYPE_BITS: Readonly<Record<ChangeType, number>> = { created: 1, set: 2, deleted: 4 };

@@ -1,4 +1,5 @@
 import { crc32 } from 'node:zlib';
+import type { Zxid } from '@zkl/consensus';
 import { checkedBytes, FRAME_FIXED_BYTES } from './frame.js';
 import { PeerError } from '../peer-error.js';
 
@@ -50,6 +51,10 @@ export class FrameCursor {
 
   u32(): number {
     return this.#frame.readUInt32LE(this.#advance(4));
+  }
+
+  zxid(): Zxid {
+    return { epoch: this.u32(), counter: this.u32() };
   }
 
   u53(): number {

@@ -1,4 +1,5 @@
 import { crc32 } from 'node:zlib';
+import type { Zxid } from '@zkl/consensus';
 import { FRAME_FIXED_BYTES, FRAME_LENGTH_BYTES } from './frame.js';
 
 const SLAB_BYTES = 64 * 1024;
@@ -50,6 +51,11 @@ export class FrameWriter {
 
   u32(value: number): void {
     this.#at = this.#slab.writeUInt32LE(value, this.#at);
+  }
+
+  zxid({ epoch, counter }: Zxid): void {
+    this.u32(epoch);
+    this.u32(counter);
   }
 
   /** Writes an unsigned integer of at most 2^53 - 1 as a 64-bit field. */

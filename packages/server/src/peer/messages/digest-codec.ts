@@ -74,7 +74,7 @@ export function encodeDigestMessage(writer: FrameWriter, message: DigestMessage)
       writer.open(FRAME.stateMark, 5 + 2 * ZXID_BYTES + DIGEST_BYTES);
       writer.u32(message.epoch);
       writePoint(writer, message.point);
-      writeZxid(writer, message.durable);
+      writer.zxid(message.durable);
       writer.u8(VERDICTS.indexOf(message.verdict));
       break;
     case 'answer':
@@ -103,7 +103,7 @@ function decode(cursor: FrameCursor): DigestMessage {
   if (cursor.kind === FRAME.stateMark) {
     const epoch = cursor.u32();
     const point = readPoint(cursor);
-    return { kind: 'mark', epoch, point, durable: readZxid(cursor), verdict: cursor.choice(VERDICTS) };
+    return { kind: 'mark', epoch, point, durable: cursor.zxid(), verdict: cursor.choice(VERDICTS) };
   }
   if (cursor.kind === FRAME.stateMarkAnswer) {
     const isKnown = cursor.bool();
@@ -118,20 +118,10 @@ function decode(cursor: FrameCursor): DigestMessage {
 }
 
 function writePoint(writer: FrameWriter, { zxid, digest }: StatePoint): void {
-  writeZxid(writer, zxid);
+  writer.zxid(zxid);
   writer.bytes(Buffer.from(digest, 'hex'));
 }
 
 function readPoint(cursor: FrameCursor): StatePoint {
-  const zxid = readZxid(cursor);
-  return { zxid, digest: cursor.bytes(DIGEST_BYTES).toString('hex') };
-}
-
-function writeZxid(writer: FrameWriter, { epoch, counter }: Zxid): void {
-  writer.u32(epoch);
-  writer.u32(counter);
-}
-
-function readZxid(cursor: FrameCursor): Zxid {
-  return { epoch: cursor.u32(), counter: cursor.u32() };
+  return { zxid: cursor.zxid(), digest: cursor.bytes(DIGEST_BYTES).toString('hex') };
 }

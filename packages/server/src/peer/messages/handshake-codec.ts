@@ -78,8 +78,7 @@ export function encodeHello(hello: Hello): { readonly magic: Buffer; readonly fr
       writer.u8(PURPOSES.indexOf(hello.purpose.kind));
       if (hello.purpose.kind !== 'snapshot') return;
       writer.u53(hello.purpose.attempt);
-      writer.u32(hello.purpose.zxid.epoch);
-      writer.u32(hello.purpose.zxid.counter);
+      writer.zxid(hello.purpose.zxid);
       writer.u53(hello.purpose.sizeBytes);
     },
   );
@@ -105,14 +104,7 @@ export function decodeHello(cursor: FrameCursor, versions: VersionRange): Hello 
   const nonce = cursor.bytes(NONCE_BYTES);
   const kind = cursor.choice(PURPOSES);
   const purpose: Purpose =
-    kind !== 'snapshot'
-      ? { kind }
-      : {
-          kind: 'snapshot',
-          attempt: cursor.u53(),
-          zxid: { epoch: cursor.u32(), counter: cursor.u32() },
-          sizeBytes: cursor.u53(),
-        };
+    kind !== 'snapshot' ? { kind } : { kind, attempt: cursor.u53(), zxid: cursor.zxid(), sizeBytes: cursor.u53() };
   cursor.end();
   return { versions, clusterId, from, to, incarnation, nonce, purpose };
 }

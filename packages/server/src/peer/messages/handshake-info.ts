@@ -1,12 +1,6 @@
 import type { EpochMark, Remembered, ServerId, Zxid } from '@zkl/consensus';
-import type { LevelPlan } from '@zkl/wire';
+import type { LevelPlan, ClusterLimits } from '@zkl/wire';
 import type { StatePoint } from './digest-codec.js';
-
-/** Limits that determine whether a write succeeds, and must therefore be equal on all servers. */
-export interface SharedLimits {
-  readonly valueBytesMax: number;
-  readonly sessionsMax: number;
-}
 
 /**
  * What a server reports about itself in the peer handshake, so that both sides can check that they
@@ -78,7 +72,7 @@ export interface HandshakeInfo {
    * The limits with which the sender applies its log until the cluster reaches feature level 1.
    * From that level on, limits are part of the replicated state.
    */
-  readonly limits: SharedLimits;
+  readonly limits: ClusterLimits;
   /** How the sender treats clients: see `Protections`. Undefined if it is no replica. */
   readonly protections?: string | undefined;
   /** The UUID of a cluster that was restored from the sender's, if the sender knows of one. */

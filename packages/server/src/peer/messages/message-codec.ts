@@ -36,7 +36,7 @@ function encodeAppend(writer: FrameWriter, attempt: number, committed: Zxid, blo
   try {
     writer.open(FRAME.append, APPEND_HEAD_BYTES);
     writer.u53(attempt);
-    zxid(writer, committed);
+    writer.zxid(committed);
     writer.u32(blocks.length);
   } catch (error) {
     writer.abandon();
@@ -53,7 +53,7 @@ function encodeFields(writer: FrameWriter, message: Exclude<Message, { kind: 'ap
     writer.u53(message.round);
     writer.u16(message.vote.leader);
     writer.u32(message.vote.epoch);
-    zxid(writer, message.vote.zxid);
+    writer.zxid(message.vote.zxid);
     writer.u8(STANDINGS.indexOf(message.standing));
     return;
   }
@@ -73,28 +73,28 @@ function encodeFields(writer: FrameWriter, message: Exclude<Message, { kind: 'ap
       writer.u32(message.epoch);
       writer.u8(message.counts ? 1 : 0);
       writer.u32(message.currentEpoch);
-      zxid(writer, message.lastZxid);
+      writer.zxid(message.lastZxid);
       writer.u8(STANDINGS.indexOf(message.standing));
       break;
     case 'sync':
       writer.u8(SYNC_MODES.indexOf(message.mode));
-      zxid(writer, message.zxid);
+      writer.zxid(message.zxid);
       break;
     case 'newLeader':
     case 'ackNewLeader':
       writer.u32(message.epoch);
-      zxid(writer, message.zxid);
+      writer.zxid(message.zxid);
       break;
     case 'upToDate':
     case 'commit':
-      zxid(writer, message.committed);
+      writer.zxid(message.committed);
       break;
     case 'ack':
-      zxid(writer, message.zxid);
+      writer.zxid(message.zxid);
       break;
     case 'ping':
       writer.u53(message.barrier);
-      zxid(writer, message.committed);
+      writer.zxid(message.committed);
       break;
     case 'pong':
       writer.u53(message.barrier);
@@ -104,7 +104,7 @@ function encodeFields(writer: FrameWriter, message: Exclude<Message, { kind: 'ap
       break;
     case 'readReply':
       writer.u53(message.request);
-      zxid(writer, message.zxid);
+      writer.zxid(message.zxid);
       break;
     case 'leaving':
       if (successor !== undefined) writer.u16(successor);
@@ -132,11 +132,6 @@ const FIELD_BYTES = {
   leaving: ATTEMPT_BYTES,
   refuse: ATTEMPT_BYTES,
 } as const;
-
-function zxid(writer: FrameWriter, { epoch, counter }: Zxid): void {
-  writer.u32(epoch);
-  writer.u32(counter);
-}
 
 /**
  * Decodes a consensus message, or returns undefined if the frame is of another kind. Decoded log
@@ -171,31 +166,31 @@ function decodeFields(cursor: FrameCursor): Message | undefined {
         epoch: cursor.u32(),
         counts: cursor.bool(),
         currentEpoch: cursor.u32(),
-        lastZxid: readZxid(cursor),
+        lastZxid: cursor.zxid(),
         standing: cursor.choice(STANDINGS),
       };
     case FRAME.sync:
-      return { kind: 'sync', attempt: cursor.u53(), mode: cursor.choice(SYNC_MODES), zxid: readZxid(cursor) };
+      return { kind: 'sync', attempt: cursor.u53(), mode: cursor.choice(SYNC_MODES), zxid: cursor.zxid() };
     case FRAME.append:
       return decodeAppend(cursor);
     case FRAME.newLeader:
-      return { kind: 'newLeader', attempt: cursor.u53(), epoch: cursor.u32(), zxid: readZxid(cursor) };
+      return { kind: 'newLeader', attempt: cursor.u53(), epoch: cursor.u32(), zxid: cursor.zxid() };
     case FRAME.ackNewLeader:
-      return { kind: 'ackNewLeader', attempt: cursor.u53(), epoch: cursor.u32(), zxid: readZxid(cursor) };
+      return { kind: 'ackNewLeader', attempt: cursor.u53(), epoch: cursor.u32(), zxid: cursor.zxid() };
     case FRAME.upToDate:
-      return { kind: 'upToDate', attempt: cursor.u53(), committed: readZxid(cursor) };
+      return { kind: 'upToDate', attempt: cursor.u53(), committed: cursor.zxid() };
     case FRAME.ack:
-      return { kind: 'ack', attempt: cursor.u53(), zxid: readZxid(cursor) };
+      return { kind: 'ack', attempt: cursor.u53(), zxid: cursor.zxid() };
     case FRAME.commit:
-      return { kind: 'commit', attempt: cursor.u53(), committed: readZxid(cursor) };
+      return { kind: 'commit', attempt: cursor.u53(), committed: cursor.zxid() };
     case FRAME.ping:
-      return { kind: 'ping', attempt: cursor.u53(), barrier: cursor.u53(), committed: readZxid(cursor) };
+      return { kind: 'ping', attempt: cursor.u53(), barrier: cursor.u53(), committed: cursor.zxid() };
     case FRAME.pong:
       return { kind: 'pong', attempt: cursor.u53(), barrier: cursor.u53() };
     case FRAME.readRequest:
       return { kind: 'readRequest', attempt: cursor.u53(), request: cursor.u53() };
     case FRAME.readReply:
-      return { kind: 'readReply', attempt: cursor.u53(), request: cursor.u53(), zxid: readZxid(cursor) };
+      return { kind: 'readReply', attempt: cursor.u53(), request: cursor.u53(), zxid: cursor.zxid() };
     case FRAME.leaving:
       return decodeLeaving(cursor);
     case FRAME.refuse:
@@ -208,7 +203,7 @@ function decodeFields(cursor: FrameCursor): Message | undefined {
 function decodeNotification(cursor: FrameCursor): Message {
   const state = cursor.choice(STATES);
   const round = cursor.u53();
-  const vote = { leader: cursor.u16(), epoch: cursor.u32(), zxid: readZxid(cursor) };
+  const vote = { leader: cursor.u16(), epoch: cursor.u32(), zxid: cursor.zxid() };
   return { kind: 'notification', state, round, vote, standing: cursor.choice(STANDINGS) };
 }
 
@@ -222,7 +217,7 @@ function decodeLeaving(cursor: FrameCursor): Message {
 
 function decodeAppend(cursor: FrameCursor): Message {
   const attempt = cursor.u53();
-  const committed = readZxid(cursor);
+  const committed = cursor.zxid();
   const count = cursor.u32();
   const blocks: Block[] = [];
   while (blocks.length < count) {
@@ -240,8 +235,4 @@ function decodeBlock(cursor: FrameCursor): Block {
   } catch (error) {
     throw peerErrorOf(error, 'CORRUPT_FRAME');
   }
-}
-
-function readZxid(cursor: FrameCursor): Zxid {
-  return { epoch: cursor.u32(), counter: cursor.u32() };
 }

@@ -111,17 +111,13 @@ export function decodeMoved(cursor: FrameCursor): readonly SessionTouch[] {
 function writeTouches(writer: FrameWriter, touches: readonly SessionTouch[]): void {
   writer.u32(touches.length);
   for (const { session, attachment } of touches) {
-    writer.u32(session.epoch);
-    writer.u32(session.counter);
+    writer.zxid(session);
     writer.u53(attachment);
   }
 }
 
 function readTouches(cursor: FrameCursor): SessionTouch[] {
-  return readMany(cursor, () => {
-    const session: Zxid = { epoch: cursor.u32(), counter: cursor.u32() };
-    return { session, attachment: cursor.u53() };
-  });
+  return readMany(cursor, () => ({ session: cursor.zxid(), attachment: cursor.u53() }));
 }
 
 function readMany<T>(cursor: FrameCursor, read: () => T): T[] {

@@ -1,23 +1,15 @@
 import type { LogStore, ServerId } from '@zkl/consensus';
 import type { ClusterRules, RecalledRules } from '@zkl/state-machine';
-import type { ClusterLimits, LevelPlan } from '@zkl/wire';
+import type { ClusterLimits } from '@zkl/wire';
 import type { Logger } from '../../base/logging/logger.js';
 import type { Membership } from '../membership.js';
+import type { HandshakeInfo } from '../../peer/messages/handshake-info.js';
 
 /** The part of a peer's handshake info that concerns feature levels. */
-export interface PeerLevelInfo {
-  /** False while the peer is still recovering its log, and does not know its prepared level. */
-  readonly logRecovered: boolean;
-  readonly release: string;
-  readonly levelMax: number;
-  readonly levelPrepared: number;
-  readonly levelPlan: LevelPlan;
-  readonly valueBytesPossible: number;
-  /**
-   * The limits with which the peer applies the part of its log that was written at feature level 0.
-   */
-  readonly limits: ClusterLimits;
-}
+export type PeerLevelInfo = Pick<
+  HandshakeInfo,
+  'logRecovered' | 'release' | 'levelMax' | 'levelPrepared' | 'levelPlan' | 'valueBytesPossible' | 'limits'
+>;
 
 /** What `FeatureLevels` needs from the rest of the server. */
 export interface FeatureLevelsDependencies {
