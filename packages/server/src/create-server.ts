@@ -1,6 +1,6 @@
 import { telemetryProblem, type Telemetry } from '@zkl/wire';
 import { ServerError } from './base/errors/server-error.js';
-import { createProcessLogger, silentLogger, type Logger } from './base/logging/logger.js';
+import { createProcessLogger, silentLogger } from './base/logging/logger.js';
 import { ChildServer } from './embedded/child-server.js';
 import { monitorHost } from './embedded/event-loop-monitor.js';
 import { explainToWorker } from './embedded/worker-conflict-hint.js';
@@ -50,7 +50,9 @@ export async function createServer(options: OrHostname<CreateServerOptions>): Pr
   const resolved = resolveOptions({ ...input, console: input.console ?? 'off' });
   const problem = problemOf({ telemetry, childProcess, telemetryModule: resolved.telemetryModule });
   if (problem !== undefined) throw new ServerError('CONFIGURATION', problem);
-  const log = logger === false ? silentLogger : logger ? adaptLogger(logger) : processLogger(resolved);
+  const { logLevel: level, logFormat: format } = resolved;
+  const log =
+    logger === false ? silentLogger : logger ? adaptLogger(logger) : createProcessLogger({ level, format }).logger;
   // Silencing the server must not hide the failures of the application's own callbacks.
   const clientLogger = logger || undefined;
   try {
@@ -76,11 +78,4 @@ function problemOf({ childProcess = false, telemetry, telemetryModule }: CreateS
   return childProcess
     ? 'the option telemetry cannot reach a child process: export the tracer and the meter from a module, and name it in telemetryModule'
     : telemetryProblem(telemetry);
-}
-
-function processLogger(options: {
-  logLevel: Parameters<typeof createProcessLogger>[0]['level'];
-  logFormat: Parameters<typeof createProcessLogger>[0]['format'];
-}): Logger {
-  return createProcessLogger({ level: options.logLevel, format: options.logFormat }).logger;
 }

@@ -57,11 +57,11 @@ export async function recoverDirectory(
 
   const newest = scan.snapshots[0]?.zxid;
   const kept = segmentsBefore(scan);
-  const joins = joinWithSnapshot(scan, map, newest);
-  if (joins.outcome === 'unreachable') {
+  const outcome = joinWithSnapshot(scan, map, newest);
+  if (outcome === 'unreachable') {
     for (const segment of kept) if (segment.frames > 0) await moveAside(disk, directory, segment.name);
   }
-  const usable = joins.outcome === 'kept' ? kept : kept.filter((segment) => segment.frames === 0);
+  const usable = outcome === 'kept' ? kept : kept.filter((segment) => segment.frames === 0);
   await rewriteLastFrame(disk, usable);
   return {
     hardState,
@@ -69,7 +69,7 @@ export async function recoverDirectory(
     ...arrange(usable, scan),
     obsolete: [
       ...scan.replacedSegments,
-      ...(joins.outcome === 'obsolete' ? kept.filter((segment) => segment.frames > 0).map(({ name }) => name) : []),
+      ...(outcome === 'obsolete' ? kept.filter((segment) => segment.frames > 0).map(({ name }) => name) : []),
     ],
     isLogEndInvalid: scan.faults.length > 0,
     notices: noticesOf(scan),
@@ -193,19 +193,19 @@ function joinWithSnapshot(
   scan: DirectoryScan,
   map: LogIndex,
   newest: Zxid | undefined,
-): { outcome: 'kept' | 'obsolete' | 'unreachable' } {
+): 'kept' | 'obsolete' | 'unreachable' {
   const start = newest ?? ZXID_ZERO;
   if (!scan.log.started) {
     map.reset(start);
-    return { outcome: 'kept' };
+    return 'kept';
   }
   if (scan.unreachable) {
     map.reset(start);
-    return { outcome: 'unreachable' };
+    return 'unreachable';
   }
-  if (compareZxid(map.last, start) >= 0) return { outcome: 'kept' };
+  if (compareZxid(map.last, start) >= 0) return 'kept';
   map.reset(start);
-  return { outcome: 'obsolete' };
+  return 'obsolete';
 }
 
 /**

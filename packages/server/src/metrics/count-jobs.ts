@@ -7,7 +7,7 @@ import { setImmediate as nextIteration } from 'node:timers/promises';
 import type { Client, JobProblem, MultiReadItem, Stat as ClientStat } from '@zkl/client-sdk';
 import type { Stat, ZnodeStateMachine } from '@zkl/state-machine';
 import { isDiscardedRead } from '../base/errors/snapshot-still-loading.js';
-import { zxidToBigint } from '../base/zxid-codec.js';
+import { statToProto } from '../coordination/watch/stat-codec.js';
 
 /** How long a count blocks the event loop at once. Its last step may exceed that. */
 const SLICE_MS = 5;
@@ -108,17 +108,5 @@ function readsOf(state: State): Pick<Client, 'multiRead'> {
 }
 
 function toStat(stat: Stat): ClientStat {
-  return {
-    czxid: zxidToBigint(stat.czxid),
-    mzxid: zxidToBigint(stat.mzxid),
-    pzxid: zxidToBigint(stat.pzxid),
-    ctime: stat.ctimeMs,
-    mtime: stat.mtimeMs,
-    version: stat.version,
-    cversion: stat.cversion,
-    aversion: stat.aversion,
-    ephemeralOwner: zxidToBigint(stat.ephemeralOwner),
-    dataLength: stat.dataLength,
-    numChildren: stat.numChildren,
-  };
+  return { ...statToProto(stat), ctime: stat.ctimeMs, mtime: stat.mtimeMs };
 }

@@ -90,8 +90,10 @@ export class Snapshots {
   #wake: () => void = () => undefined;
   /** The sync attempt of each learner that is receiving a snapshot or the log after it. */
   readonly #learners = new Map<ServerId, number>();
-  #newest: Zxid | undefined;
-  #newestBytes = 0;
+  /** The zxid of the newest snapshot on disk, if one is known. */
+  newest: Zxid | undefined;
+  /** The size of the newest snapshot that was saved or restored. */
+  newestBytes = 0;
   /** The random fraction by which the next snapshot is due early. Chosen when it is nearly due. */
   #earlyShare: number | undefined;
   /** The end of the replay at the time when the next snapshot became due. */
@@ -103,23 +105,9 @@ export class Snapshots {
     this.#options = options;
   }
 
-  /** The zxid of the newest snapshot on disk, if one is known. */
-  get newest(): Zxid | undefined {
-    return this.#newest;
-  }
-
-  set newest(zxid: Zxid | undefined) {
-    this.#newest = zxid;
-  }
-
   /** True if the last snapshot failed because the disk was full. */
   get isOutOfSpace(): boolean {
     return this.#diskFullAtMs !== undefined;
-  }
-
-  /** Sets the size of the newest snapshot, after the state was restored from it. */
-  set newestBytes(bytes: number) {
-    this.#newestBytes = bytes;
   }
 
   /** Starts a snapshot if the log has grown enough since the last one. Called on every tick. */
@@ -150,7 +138,7 @@ export class Snapshots {
     while (this.#saving !== undefined && !this.#abandon) await this.#saving;
     const { applied, backlog, clock, pacer, stateMachine } = this.#options;
     const zxid = applied();
-    if (this.#abandon || compareZxid(zxid, this.#newest ?? ZXID_ZERO) < 0) return undefined;
+    if (this.#abandon || compareZxid(zxid, this.newest ?? ZXID_ZERO) < 0) return undefined;
     onCut();
     backlog.begin(stateMachine.snapshot());
     let onClosed: () => void;
@@ -201,7 +189,7 @@ export class Snapshots {
   }
 
   #dueBytesMax(): number {
-    return Math.max(this.#options.everyBytes, SIZE_SHARE * this.#newestBytes);
+    return Math.max(this.#options.everyBytes, SIZE_SHARE * this.newestBytes);
   }
 
   /**
@@ -209,7 +197,7 @@ export class Snapshots {
    * Publishing it would purge the log that the learner needs next, and force another transfer.
    */
   #mustWait(): boolean {
-    if (this.#learners.size === 0 || this.#newest === undefined) return false;
+    if (this.#learners.size === 0 || this.newest === undefined) return false;
     return this.#options.logStore.bytesSinceSnapshot < this.#dueBytesMax() * DELAY_FACTOR_MAX;
   }
 
@@ -232,7 +220,7 @@ export class Snapshots {
    */
   async supersede(zxid: Zxid): Promise<void> {
     while (this.#saving !== undefined) await this.abandon();
-    if (compareZxid(zxid, this.#newest ?? ZXID_ZERO) > 0) this.#newest = zxid;
+    if (compareZxid(zxid, this.newest ?? ZXID_ZERO) > 0) this.newest = zxid;
   }
 
   send(to: ServerId, attempt: number): void {
@@ -267,7 +255,7 @@ export class Snapshots {
 
   async #save(): Promise<void> {
     const zxid = this.#options.applied();
-    if (compareZxid(zxid, this.#newest ?? ZXID_ZERO) <= 0) return;
+    if (compareZxid(zxid, this.newest ?? ZXID_ZERO) <= 0) return;
     this.#earlyShare = this.#startsAt = undefined;
     const memberList = this.#options.memberList();
     let savedBytes = 0;
@@ -277,8 +265,8 @@ export class Snapshots {
     try {
       this.#options.backlog.begin(this.#options.stateMachine.snapshot());
       await this.#options.logStore.saveSnapshot(zxid, this.#untilDurable(zxid, memberList, onChunk));
-      this.#newest = zxid;
-      this.#newestBytes = savedBytes;
+      this.newest = zxid;
+      this.newestBytes = savedBytes;
       this.#setDiskFullAt(undefined);
     } catch (error) {
       // Neither a full disk nor a superseded snapshot is fatal. On a full disk the log is kept, and

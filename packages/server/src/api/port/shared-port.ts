@@ -94,28 +94,6 @@ export interface OtherListener {
   close(): void;
 }
 
-/** A listening port. */
-export interface SharedPort {
-  /** The bound address, with the actual port if port 0 was requested. */
-  readonly address: { readonly host: string; readonly port: number };
-  /** Number of open connections of all protocols. */
-  readonly connections: number;
-  /** Returns counts and addresses of the clients that connect without TLS. */
-  clearText(): ClearText;
-  /**
-   * Shuts the port down. Stops accepting, notifies HTTP clients (GOAWAY, `connection: close`),
-   * waits up to `graceMs` for running requests, then destroys all remaining connections, including
-   * those of peers. Resolves when every socket is closed. Repeated calls share the first call's
-   * result and grace period.
-   */
-  close(options: { readonly graceMs: number }): Promise<void>;
-  /**
-   * Drains the current client connections as `close` does, but keeps listening. Peer connections
-   * and connections accepted in the meantime stay open. Resolves when the drained ones are closed.
-   */
-  endConnections(options: { readonly graceMs: number }): Promise<void>;
-}
-
 /**
  * Opens the single TCP port that clients and other servers share, so that an operator has one
  * address to configure per server.
@@ -129,7 +107,7 @@ export interface SharedPort {
  * Rejects with a `PortError`.
  */
 export async function listenSharedPort(options: SharedPortOptions): Promise<SharedPort> {
-  const port = new ListeningPort(options, { ...PORT_LIMITS, ...options.limits });
+  const port = new SharedPort(options, { ...PORT_LIMITS, ...options.limits });
   await port.listen();
   return port;
 }
@@ -141,7 +119,8 @@ type StreamListener = (
   ...rest: unknown[]
 ) => void;
 
-class ListeningPort implements SharedPort {
+/** A listening port. `listenSharedPort` opens one. */
+export class SharedPort {
   readonly #options: SharedPortOptions;
   readonly #limits: ResolvedPortLimits;
   readonly #caps: ConnectionCaps;
@@ -216,14 +195,17 @@ class ListeningPort implements SharedPort {
     this.#http2.on('session', (session) => guard.watch(session));
   }
 
+  /** The bound address, with the actual port if port 0 was requested. */
   get address(): { host: string; port: number } {
     return this.#address;
   }
 
+  /** Number of open connections of all protocols. */
   get connections(): number {
     return this.#caps.size;
   }
 
+  /** Returns counts and addresses of the clients that connect without TLS. */
   clearText(): ClearText {
     return this.#clearText.read();
   }
@@ -251,6 +233,12 @@ class ListeningPort implements SharedPort {
     this.#http1.on('error', () => undefined);
   }
 
+  /**
+   * Shuts the port down. Stops accepting, notifies HTTP clients (GOAWAY, `connection: close`),
+   * waits up to `graceMs` for running requests, then destroys all remaining connections, including
+   * those of peers. Resolves when every socket is closed. Repeated calls share the first call's
+   * result and grace period.
+   */
   close(options: { readonly graceMs: number }): Promise<void> {
     this.#closed ??= this.#close(options.graceMs);
     return this.#closed;
@@ -268,6 +256,10 @@ class ListeningPort implements SharedPort {
     for (const { handler } of this.#protocols) handler.stop?.();
   }
 
+  /**
+   * Drains the current client connections as `close` does, but keeps listening. Peer connections
+   * and connections accepted in the meantime stay open. Resolves when the drained ones are closed.
+   */
   async endConnections({ graceMs }: { readonly graceMs: number }): Promise<void> {
     const clients = [...this.#caps.sockets].filter((socket) => !this.#peers.has(socket) && !this.#sniffing.has(socket));
     for (const { handler } of this.#protocols) handler.closeAll?.();

@@ -1,7 +1,6 @@
 import { create } from '@bufbuild/protobuf';
-import type { ServiceImpl } from '@connectrpc/connect';
 import type { NodeStatus, ServerId, Zxid } from '@zkl/consensus';
-import { Role, StatusResponseSchema, type ClusterService, type StatusResponse } from '@zkl/protocol';
+import { Role, StatusResponseSchema, type StatusResponse } from '@zkl/protocol';
 import type { PolicyStatus } from '../../security/auth/policy-status.js';
 import type { ClusterUuids } from '../../replica/cluster-uuid.js';
 import type { StateVerdict } from '../../peer/messages/digest-codec.js';
@@ -77,13 +76,6 @@ export interface ServerStatus extends Omit<NodeStatus, 'peers'> {
 /** Dependencies of ClusterService. */
 export interface ClusterServiceDependencies {
   readonly status: () => ServerStatus;
-}
-
-/** Implements ClusterService's Status. It reports this server's view, so it needs no quorum. */
-export function clusterService({
-  status,
-}: ClusterServiceDependencies): Pick<ServiceImpl<typeof ClusterService>, 'status'> {
-  return { status: () => statusToProto(status()) };
 }
 
 export const ROLES = { looking: Role.LOOKING, following: Role.FOLLOWING, leading: Role.LEADING } as const;

@@ -33,18 +33,13 @@ export function getMessage(reply: SingleReply, header?: ResponseHeader): GetResp
 
 export function existsMessage(reply: SingleReply, header?: ResponseHeader): ExistsResponse | Failure {
   if (reply.kind !== 'exists') return failureOf(reply);
-  const message = create(ExistsResponseSchema, {});
-  if (header !== undefined) message.header = header;
-  if (reply.stat !== undefined) message.stat = statToProto(reply.stat);
-  return message;
+  return create(ExistsResponseSchema, { header, stat: reply.stat && statToProto(reply.stat) });
 }
 
 export function childrenMessage(reply: SingleReply, header?: ResponseHeader): ListChildrenResponse | Failure {
   if (reply.kind !== 'children') return failureOf(reply);
   const children = reply.children.map(childMessage);
-  const message = create(ListChildrenResponseSchema, { children, more: reply.more, stat: statToProto(reply.stat) });
-  if (header !== undefined) message.header = header;
-  return message;
+  return create(ListChildrenResponseSchema, { header, children, more: reply.more, stat: statToProto(reply.stat) });
 }
 
 export function countMessage(reply: SingleReply, header: ResponseHeader): CountResponse | Failure {

@@ -43,15 +43,14 @@ export function registerService(unary: UnaryRequests): ServiceImpl<typeof Regist
         const failure = permit?.check(QUERY_NEEDS.get(QUERY_REGISTER));
         if (failure !== undefined) return failure;
         const register = unary.state.register();
-        const reply = create(ReadResponseSchema, {
+        return create(ReadResponseSchema, {
           header,
+          value: register.value,
           version: register.version,
           mzxid: zxidToBigint(register.mzxid),
           guesses: BigInt(register.guesses),
           hits: BigInt(register.hits),
         });
-        if (register.value !== undefined) reply.value = register.value;
-        return reply;
       }),
   };
 }

@@ -23,7 +23,7 @@ import { toConnectError } from '../rpc/connect-error.js';
 import { wrapped, type WrapHandler } from '../rpc/wrapped-router.js';
 import { authService } from './auth-service.js';
 import { backupService, type BackupServiceDependencies } from './backup-service.js';
-import { clusterService, type ClusterServiceDependencies } from './cluster-service.js';
+import { statusToProto, type ClusterServiceDependencies } from './cluster-service.js';
 import { healthService } from './health-service.js';
 import { addReflection } from './reflection/reflection-service.js';
 import { inspectService, type InspectDependencies } from './inspect-service.js';
@@ -73,11 +73,11 @@ export interface RoutesDependencies
 export function addServices(router: ConnectRouter, dependencies: RoutesDependencies, handlers: StreamHandlers): void {
   const { unary, view, shutdownSignal, coordination, options } = dependencies;
   const { toucher, streams } = coordination;
-  router.service(ZnodeService, znodeService(unary));
+  router.service(ZnodeService, { ...znodeWrites(unary), ...znodeReads(unary) });
   router.service(HistoryService, historyService(unary, dependencies.memory));
   router.service(RegisterService, registerService(unary));
   const session: ServiceImpl<typeof SessionService> = {
-    ...sessionService({ unary, toucher }),
+    ...sessionService(unary, toucher),
     attach: (requests, context) => throughConnect(handlers.attach, requests, context),
     exchange: (request, context) => {
       // Ask proxies such as nginx not to buffer the response, which would delay watch events.
@@ -94,7 +94,8 @@ export function addServices(router: ConnectRouter, dependencies: RoutesDependenc
     { shutdownSignal },
   );
   router.service(ClusterService, {
-    ...clusterService(dependencies),
+    // Status reports this server's view, so it needs no quorum.
+    status: () => statusToProto(dependencies.status()),
     ...membersService(dependencies),
     ...levelService(levelCalls(dependencies)),
   });
@@ -158,9 +159,4 @@ function levelCalls({ unary, view, levels, options }: RoutesDependencies): Level
       return `Server ${found.id} supports values of ${found.possible} bytes at most: first restart it with a higher limits.valueBytesMax, and with limits.historyBytesMax at three times that value.`;
     },
   };
-}
-
-/** Implements ZnodeService, the reads and writes of the znode tree. */
-function znodeService(unary: UnaryRequests): ServiceImpl<typeof ZnodeService> {
-  return { ...znodeWrites(unary), ...znodeReads(unary) };
 }

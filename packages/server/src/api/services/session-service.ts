@@ -13,17 +13,11 @@ import type { SessionToucher } from '../../coordination/session/heartbeat-forwar
 import type { UnaryRequests } from './unary-requests.js';
 import { zxidToBigint } from '../../base/zxid-codec.js';
 
-/** Dependencies of SessionService's unary methods. */
-export interface SessionServiceDependencies {
-  readonly unary: UnaryRequests;
-  readonly toucher: SessionToucher;
-}
-
 /** Implements SessionService's unary methods: Open, KeepAlive and Close. */
 export function sessionService(
-  dependencies: SessionServiceDependencies,
+  unary: UnaryRequests,
+  toucher: SessionToucher,
 ): Pick<ServiceImpl<typeof SessionService>, 'open' | 'keepAlive' | 'close'> {
-  const { unary, toucher } = dependencies;
   return {
     open: (request, context) =>
       unary.write(context, openCommand(request), request.writeId, (result, header) =>

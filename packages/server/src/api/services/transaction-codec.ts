@@ -4,7 +4,6 @@ import {
   DeleteRecursiveResponseSchema,
   ExistsResponseSchema,
   GetResponseSchema,
-  OperationResultSchema,
   Relation,
   SetResponseSchema,
   TransactResponseSchema,
@@ -134,12 +133,8 @@ export function transactionToProto(result: TransactionResult, header: ResponseHe
     header,
     compared: result.branch === 'then',
     committed: result.committed,
-    results: result.results.map(resultToProto),
+    results: result.results.map((each) => ({ kind: resultKind(each) })),
   });
-}
-
-function resultToProto(result: OperationResult): ProtoOperationResult {
-  return create(OperationResultSchema, { kind: resultKind(result) });
 }
 
 function resultKind(result: OperationResult): ProtoOperationResult['kind'] {
@@ -155,15 +150,11 @@ function resultKind(result: OperationResult): ProtoOperationResult['kind'] {
     case 'deletedRecursive':
       return { case: 'delete', value: create(DeleteRecursiveResponseSchema, { deleted: result.count }) };
     case 'got': {
-      const value = create(GetResponseSchema, { stat: statToProto(result.stat) });
-      if (result.data !== null) value.data = result.data;
+      const value = create(GetResponseSchema, { stat: statToProto(result.stat), data: result.data ?? undefined });
       return { case: 'get', value };
     }
-    case 'existed': {
-      const value = create(ExistsResponseSchema, {});
-      if (result.stat !== undefined) value.stat = statToProto(result.stat);
-      return { case: 'exists', value };
-    }
+    case 'existed':
+      return { case: 'exists', value: create(ExistsResponseSchema, { stat: result.stat && statToProto(result.stat) }) };
     case 'ok':
       return { case: 'done', value: { $typeName: 'zkl.v1.Done' } };
     case 'error':

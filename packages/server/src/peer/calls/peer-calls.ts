@@ -96,10 +96,11 @@ export class PeerCalls {
     // An announcement is safe to repeat, so a dead connection must not use up the time to join. The
     // leader gets the time to probe the address, and as long as a handshake again to commit.
     const timeoutMs = request.kind === 'announce' ? connectTimeoutMs + 2 * handshakeTimeoutMs : forwardTimeoutMs;
-    return this.run(
-      ({ signal }) => askLeader(addresses, request, (at) => this.#dialRequest(at, signal), { timeoutMs, signal }),
-      cancel,
-    );
+    return this.run(({ signal }) => {
+      const dial = (at: MemberAddress): Promise<Dialled> =>
+        dialPeer(0, this.#directory.reach(at), { kind: 'request' }, this.#local, this.#limits, signal);
+      return askLeader(addresses, request, dial, { timeoutMs, signal });
+    }, cancel);
   }
 
   /** Serves an accepted request connection. */
@@ -135,9 +136,5 @@ export class PeerCalls {
     const { frames, remote } = await dialPeer(id, address, purpose, this.#local, this.#limits, signal, true);
     frames.close(new PeerError('LINK_CLOSED', 'the query for handshake info is complete, so the connection is closed'));
     return remote;
-  }
-
-  async #dialRequest(address: MemberAddress, signal: AbortSignal): Promise<Dialled> {
-    return await dialPeer(0, this.#directory.reach(address), { kind: 'request' }, this.#local, this.#limits, signal);
   }
 }

@@ -14,23 +14,32 @@ const FIRST_REDIAL_MS = 5;
 /** The reconnect backoff is reset only after a connection has lasted this long. */
 const STABLE_MS = 1_000;
 
+interface DialerOptions {
+  readonly peer: ServerId;
+  /** The peer's current addresses, best first. Called before each attempt. */
+  readonly addresses: () => readonly PeerAddress[];
+  readonly local: LocalIdentity;
+  readonly limits: ResolvedPeerLimits;
+  readonly logger: Logger;
+  /**
+   * Receives each established connection. The receiver owns it, and must call `lost` when it
+   * closes.
+   */
+  readonly onLink: (link: Dialled, address: PeerAddress) => void;
+}
+
 /**
  * Maintains the outgoing connection to one peer, and reconnects with exponential backoff and jitter
  * when it is lost. At most one attempt is in progress at a time, and none while connected. If the
  * peer has several addresses, they are tried in turn.
  */
 export class Dialer {
+  readonly #options: DialerOptions;
   /**
    * The error of the last failed attempt or lost connection. Undefined while connected, and before
    * the first failure.
    */
   lastError: PeerError | undefined;
-  readonly #peer: ServerId;
-  readonly #addresses: () => readonly PeerAddress[];
-  readonly #local: LocalIdentity;
-  readonly #limits: ResolvedPeerLimits;
-  readonly #logger: Logger;
-  readonly #onLink: (link: Dialled, address: PeerAddress) => void;
   readonly #stopping = new AbortController();
   #state: 'idle' | 'waiting' | 'dialling' | 'linked' | 'stopped' = 'idle';
   #timer: NodeJS.Timeout | undefined;
@@ -44,25 +53,8 @@ export class Dialer {
   readonly #logged = new Map<string, string>();
   #dial: Promise<void> = Promise.resolve();
 
-  constructor(options: {
-    readonly peer: ServerId;
-    /** The peer's current addresses, best first. Called before each attempt. */
-    readonly addresses: () => readonly PeerAddress[];
-    readonly local: LocalIdentity;
-    readonly limits: ResolvedPeerLimits;
-    readonly logger: Logger;
-    /**
-     * Receives each established connection. The receiver owns it, and must call `lost` when it
-     * closes.
-     */
-    readonly onLink: (link: Dialled, address: PeerAddress) => void;
-  }) {
-    this.#peer = options.peer;
-    this.#addresses = options.addresses;
-    this.#local = options.local;
-    this.#limits = options.limits;
-    this.#logger = options.logger;
-    this.#onLink = options.onLink;
+  constructor(options: DialerOptions) {
+    this.#options = options;
   }
 
   /** @param quietMs - For how long failures that may end by themselves are not worth a warning. */
@@ -99,7 +91,7 @@ export class Dialer {
   }
 
   #dialLater(waitedMs = 0): void {
-    const { redialMinMs, redialMaxMs } = this.#limits;
+    const { redialMinMs, redialMaxMs } = this.#options.limits;
     const growing = Math.min(redialMaxMs, redialMinMs * 2 ** Math.min(30, this.#failures - 1));
     const delayMs = this.#failures === 0 ? FIRST_REDIAL_MS : Math.max(0, growing - waitedMs);
     this.#failures += 1;
@@ -108,7 +100,7 @@ export class Dialer {
   }
 
   #dialNow(): void {
-    const addresses = this.#addresses();
+    const addresses = this.#options.addresses();
     if (addresses.every((at) => this.#failed.has(formatAddress(at)))) this.#failed.clear();
     const address = addresses.find((at) => !this.#failed.has(formatAddress(at)));
     if (address === undefined) return this.#dialLater();
@@ -120,14 +112,8 @@ export class Dialer {
   async #dialOnce(address: PeerAddress): Promise<void> {
     let link: Dialled;
     try {
-      link = await dialPeer(
-        this.#peer,
-        address,
-        { kind: 'messages' },
-        this.#local,
-        this.#limits,
-        this.#stopping.signal,
-      );
+      const { peer, local, limits } = this.#options;
+      link = await dialPeer(peer, address, { kind: 'messages' }, local, limits, this.#stopping.signal);
     } catch (error) {
       this.#onFailed(peerErrorOf(error, 'CONNECT_FAILED'), address);
       return;
@@ -147,7 +133,7 @@ export class Dialer {
     this.#linkedAtMs = performance.now();
     this.#logged.clear();
     this.lastError = undefined;
-    this.#onLink(link, address);
+    this.#options.onLink(link, address);
   }
 
   #onFailed(error: PeerError, address: PeerAddress): void {
@@ -162,13 +148,13 @@ export class Dialer {
 
   /** Logs a failed dial. A repeat of the previous error code is logged at debug level only. */
   #log(error: PeerError, address: string): void {
-    const fields = { event: 'peer_dial_failed', peer: this.#peer, address, code: error.code };
+    const fields = { event: 'peer_dial_failed', peer: this.#options.peer, address, code: error.code };
     if (performance.now() < this.#quietUntilMs && !isMisconfiguration(error.code))
-      return this.#logger.debug(fields, error.message);
-    if (this.#logged.get(address) === error.code) this.#logger.debug(fields, error.message);
-    else if (isMisconfiguration(error.code)) this.#logger.error(fields, error.message);
-    else if (isRoutine(error.code)) this.#logger.info(fields, error.message);
-    else this.#logger.warn(fields, error.message);
+      return this.#options.logger.debug(fields, error.message);
+    if (this.#logged.get(address) === error.code) this.#options.logger.debug(fields, error.message);
+    else if (isMisconfiguration(error.code)) this.#options.logger.error(fields, error.message);
+    else if (isRoutine(error.code)) this.#options.logger.info(fields, error.message);
+    else this.#options.logger.warn(fields, error.message);
     this.#logged.set(address, error.code);
   }
 }

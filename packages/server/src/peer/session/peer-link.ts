@@ -168,13 +168,10 @@ function decodeEvent(cursor: FrameCursor): LinkEvent {
       return { kind: 'digest', message: decodeDigestMessage(cursor) };
     case FRAME.control:
       return { kind: 'control', message: decodeControlMessage(cursor) };
-    default:
-      return decodeMessageEvent(cursor);
+    default: {
+      const message = decodeMessage(cursor);
+      if (message === undefined) throw cursor.fault('this kind is not valid on a connection for peer messages');
+      return { kind: 'message', message };
+    }
   }
-}
-
-function decodeMessageEvent(cursor: FrameCursor): LinkEvent {
-  const message = decodeMessage(cursor);
-  if (message === undefined) throw cursor.fault('this kind is not valid on a connection for peer messages');
-  return { kind: 'message', message };
 }
