@@ -9,20 +9,11 @@ type Installed = Extract<Input, { kind: 'snapshotInstalled' }>;
  * delivered, because it is the one on disk.
  */
 export class InputQueue {
-  readonly #deliversAll: boolean;
   #inputs: Input[] = [];
   #installed: readonly Installed[] = [];
 
-  /**
-   * @param deliversAll - For tests only: injects the bug of delivering every installed snapshot,
-   *   newest first.
-   */
-  constructor(deliversAll = false) {
-    this.#deliversAll = deliversAll;
-  }
-
   push(input: Input): void {
-    if (input.kind === 'snapshotInstalled') this.#installed = this.#deliversAll ? [input, ...this.#installed] : [input];
+    if (input.kind === 'snapshotInstalled') this.#installed = [input];
     else this.#inputs.push(input);
   }
 
