@@ -87,16 +87,17 @@ it('helm template: the pods wait after the loss of all volumes, until the comman
 });
 
 it('previous release: the upgrade ends its bootstrap, the rollback keeps that, and a lock is held throughout', async () => {
-  const cluster = await prepare({ previous: await previousImage() });
+  const cluster = await prepare({ 'zkl:0.13.0': await previousImage() });
   await cluster.type(
     `git -C '${ROOT}' archive --prefix=previous/ ${PREVIOUS_RELEASE.commit}:deploy/helm/zkl | tar -x`,
-    'helm install zkl ./previous -f values.yaml --set image=previous --wait',
+    'helm install zkl ./previous -f values.yaml --set image=zkl:0.13.0 --wait',
     manual('Install')[0]!.replace(/^helm install .*/, ''),
   );
   const events = await startApplication(cluster, 'holder');
   const hasProbeCommand = async () => (await cluster.zkl('zkl-0', 'help')).includes('startup-probe');
   expect([await hasProbeCommand(), await cluster.type(BEGUN)]).toEqual([false, '']);
 
+  await expect(cluster.type(`helm upgrade ${RELEASE} --set image=zkl:0.13.0`)).rejects.toThrow('Change image');
   await cluster.type(`helm upgrade ${RELEASE} --wait`);
   await cluster.expectVoters(3);
   expect([await hasProbeCommand(), await cluster.type(BEGUN)]).toEqual([true, 'existing']);
