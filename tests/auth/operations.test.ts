@@ -47,6 +47,7 @@ const CASES: readonly Case[] = [
     [{ command: { ...node, kind, path: '/top' } }, 'ops writer'],
   ]),
   [{ command: { ...node, kind: 'createWithParents', ifAbsent: true } }, BOTH],
+  [{ command: { ...node, kind: 'createWithParents', containers: true, ifAbsent: true } }, BOTH],
   [{ command: { ...node, kind: 'createWithParents', mode: 'persistentSequential', path: '/top/app' } }, 'ops writer'],
   ...STEPS.flatMap(([step, allowed]): Case[] => [
     [transaction({ then: [step] }), allowed],

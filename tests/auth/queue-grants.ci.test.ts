@@ -1,6 +1,7 @@
-import { createClient, enqueue, Queue } from '@zkl/client-sdk';
+import { createClient, enqueue, Queue, type Client } from '@zkl/client-sdk';
 import { expect, it } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
+import { until } from '../support/until.js';
 import { APP_GRANT, POLICY, startGuarded, tokenOf } from './support.js';
 
 it('a producer that may only write creates its queue, and a consumer needs no grant above it', async () => {
@@ -20,4 +21,17 @@ it('a producer that may only write creates its queue, and a consumer needs no gr
   await setPolicy(POLICY);
   const queue = new Queue(await client.session(), '/top/app/queue');
   expect([(await queue.take()).text(), (await queue.take()).text()]).toEqual(['a', 'b']);
+});
+
+it("a write-only producer's item creates the containers within its grant, and no others", async () => {
+  await using cleanup = new Cleanup();
+  const { baseUrl, setPolicy } = await startGuarded(cleanup, { timing: { emptyContainerMs: 0 } });
+  const [app, ops] = ['app', 'ops'].map((name) =>
+    cleanup.use(createClient({ endpoints: [baseUrl], credentials: { token: tokenOf(name) } })),
+  ) as [Client, Client];
+  await setPolicy(POLICY.replace(APP_GRANT, APP_GRANT.replace('read, ', '').replace('/top/app', '/new/app')));
+  await expect(enqueue(app, '/new/app/queue', '')).rejects.toThrow('The recipe needs /new, which is missing');
+  await ops.create('/new');
+  await Promise.all([enqueue(app, '/new/app/queue', ''), app.delete('/new/app/queue/items/item-0000000000')]);
+  await until('the cleanup', async () => !(await ops.exists('/new/app')));
 });

@@ -212,12 +212,13 @@ const parentsArbitrary: fc.Arbitrary<Command> = fc
     fc.constantFrom('', '', '/a', '/c/a', '/c/é/', '/c/c/c/c/c'),
     fc.constantFrom(0, 0, 0, 1, 2),
     fc.boolean(),
+    fc.constantFrom(undefined, true as const),
   )
-  .map(([create, below, requiredDepth, isPut]) => {
+  .map(([create, below, requiredDepth, isPut, containers]) => {
     const common = { path: create.path + below, data: create.data, requiredDepth };
     return isPut
       ? { kind: 'put', ...common, ttlMs: create.ttlMs }
-      : { ...create, kind: 'createWithParents', ...common };
+      : { ...create, kind: 'createWithParents', ...common, containers };
   });
 
 const commandArbitrary: fc.Arbitrary<Command> = fc.oneof(
@@ -371,6 +372,7 @@ const writeArbitrary: fc.Arbitrary<PlannedWrite> = fc.record({
 
 function levelOf(command: Command): number {
   if (command.kind === 'put' && command.ttlMs !== undefined) return COMMAND_KINDS.putWithTtl.level;
+  if (command.kind === 'createWithParents' && command.containers) return COMMAND_KINDS.createWithContainers.level;
   return COMMAND_KINDS[command.kind].level;
 }
 
@@ -406,7 +408,7 @@ class Planner {
 
   #command(plan: Plan, machine: ZnodeStateMachine): Command {
     if (plan.kind === 'command' && plan.command.kind === 'transaction' && machine.rules.level >= LEVEL_OF_KEPT_QUOTAS) {
-      // The model has no implicit containers.
+      // The model does not know the marker of implicit containers.
       const isPlain = ({ kind, path }: TransactionOperation): boolean => kind !== 'exists' || path !== '/';
       return { ...plan.command, then: plan.command.then.filter(isPlain), else: plan.command.else.filter(isPlain) };
     }

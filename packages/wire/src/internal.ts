@@ -24,7 +24,7 @@ export {
   LEVEL_OF_LASTING_VALUES,
 } from './commands/feature-levels.js';
 export { withoutQuotaMark, withQuotaMark } from './commands/quota-guard-prefix.js';
-export { KIND_KEEPS_QUOTAS, KIND_PUT_WITH_TTL } from './commands/command-layout.js';
+export { KIND_CREATE_WITH_CONTAINERS, KIND_KEEPS_QUOTAS, KIND_PUT_WITH_TTL } from './commands/command-layout.js';
 export { SERVER_REMOVED } from './error-codes.js';
 export { misplacedArgument } from './options/misplaced-argument.js';
 export { mayHoldSecret } from './options/address-may-hold-secret.js';

@@ -119,7 +119,15 @@ const transaction = fc.tuple(step, step, step).map(([{ path }, one, other]): Com
 }));
 
 const withParents = fc
-  .tuple(step, fc.constantFrom({ kind: 'put' }, { kind: 'put', ttlMs: 5 }, { kind: 'createWithParents' }))
+  .tuple(
+    step,
+    fc.constantFrom(
+      { kind: 'put' },
+      { kind: 'put', ttlMs: 5 },
+      { kind: 'createWithParents' },
+      { kind: 'createWithParents', containers: true },
+    ),
+  )
   .map(([one, kind]): Command => ({ ...one, ...kind }));
 
 /** The paths that a command would read or change. */

@@ -200,9 +200,9 @@ it('JSON is read with any byte-order mark', async () => {
     expect(await jsonCodec().decode(data)).toEqual({ a: 'é' });
 });
 
-it('a schema error names the field, in both forms of a path', async () => {
+it('a schema error names the field, in both forms of a path', () => {
   const validate = () => ({ issues: [{ message: 'wrong', path: ['hosts', { key: 0 }, 'id'] }] });
-  await expect(jsonCodec({ '~standard': { version: 1, vendor: 'test', validate } }).encode(1)).rejects.toThrow(
+  expect(() => jsonCodec({ '~standard': { version: 1, vendor: 'test', validate } }).encode(1)).toThrow(
     'hosts.0.id: wrong',
   );
 });

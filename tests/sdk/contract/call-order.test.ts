@@ -47,10 +47,12 @@ describe('a handover behind an unawaited enqueue is not overtaken by', () => {
 });
 
 describe('a handover still waits for', () => {
+  // The parents of a shorter path are created by the first step.
+  const DEEP = '/a'.repeat(64);
   const WRITES: Readonly<Record<string, (session: Session, client: Client) => Promise<unknown>>> = {
-    enqueue: (session) => enqueue(session, '/a/b', ''),
-    claim: (session) => claim(session, '/a/b/c', { keepMs: 3_600_000 }),
-    join: (session, client) => new Group(client, '/a/b').join(session, 'c'),
+    enqueue: (session) => enqueue(session, DEEP, ''),
+    claim: (session) => claim(session, `${DEEP}/c`, { keepMs: 3_600_000 }),
+    join: (session, client) => new Group(client, DEEP).join(session, 'c'),
     pause: (session) => new Schedules(session).pause('job'),
     remove: (session) => new Schedules(session).remove('job'),
   };
@@ -63,6 +65,7 @@ describe('a handover still waits for', () => {
           await using job = schedule(client, 'job', { cron: '0 0 29 2 *' }, () => undefined);
           await job.ready;
         }
+        await client.put('/a'.repeat(62), '');
         const held = await new Lock(session, '/lock').acquire();
         const [lock] = await Promise.all([write(session, client).then(() => client.exists('/lock')), held.release()]);
         expect(lock).toMatchObject({ numChildren: 1 });

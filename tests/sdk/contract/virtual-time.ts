@@ -30,8 +30,13 @@ export class Scene {
     return this.#sim.nowMs / ROUND_TRIP_MS;
   }
 
-  async client(): Promise<Client> {
-    const client = this.#sim.cluster.client({ sessionTimeoutMs: 10_000, logger: this.#logger });
+  newClient(options: Pick<NodeClientOptions, 'stream' | 'chroot'>): Client {
+    return this.#sim.cluster.client({ sessionTimeoutMs: 10_000, logger: this.#logger, ...options });
+  }
+
+  /** A client that has connected. */
+  async client(options: Pick<NodeClientOptions, 'stream'> = {}): Promise<Client> {
+    const client = this.newClient(options);
     await client.put('/connected', '');
     return client;
   }

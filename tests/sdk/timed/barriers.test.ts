@@ -68,14 +68,18 @@ it('a raise has the TTL that a wrapper of create enforces', { tags: 'slow' }, as
   expect(await admin.exists('/gate')).toBeUndefined();
 });
 
+/** With the chroot, too deep for a member's write to create it, so it has a call of `create`. */
+const DEEP_GROUP = `${'/app'.repeat(62)}/builds`;
+
 it('a barrier and a group have the data that a wrapper of create supplies', async ({ admin }) => {
+  await admin.put('/app'.repeat(62), '');
   const session = await admin.session();
   const create = session.create.bind(session);
   vi.spyOn(session, 'create').mockImplementation((path, data, options) => create(path, data ?? 'host-1', options));
   await new Barrier(session, '/gate').raise();
-  await new Group(session, '/builds').join(session, 'a');
+  await new Group(session, DEEP_GROUP).join(session, 'a');
   expect((await admin.get('/gate')).text()).toBe('host-1');
-  expect((await admin.get('/builds')).text()).toBe('host-1');
+  expect((await admin.get(DEEP_GROUP)).text()).toBe('host-1');
 });
 
 it('a raise does not keep a znode of a lock if a wrapper of create adds data', { tags: 'slow' }, async ({ admin }) => {
@@ -104,10 +108,14 @@ it('the parents that a wrapper of create adds to a group are persistent', async 
   vi.spyOn(session, 'create').mockImplementation((path, data, options) =>
     create(path, data, { parents: options?.mode !== 'ephemeral', ...options }),
   );
-  await new Group(session, '/app/builds').join(session, 'a');
+  await new Group(session, DEEP_GROUP).join(session, 'a');
+  vi.spyOn(session, 'create').mockImplementation((path, data, options) =>
+    create(path, data, { parents: true, ...options }),
+  );
+  await new Group(session, '/builds').join(session, 'a');
   await session.close();
   await sleep(60_000);
-  expect(await admin.exists('/app')).toBeDefined();
+  for (const path of ['/app'.repeat(62), '/builds']) expect(await admin.exists(path)).toBeDefined();
 });
 
 it('a refusal is not taken for a missing barrier', async ({ admin }) => {

@@ -263,7 +263,7 @@ describe('a session stream', () => {
     for (const url of Object.keys(cluster.members).map((id) => cluster.url(Number(id)))) {
       const stream = await streamTo(cleanup, url);
       const writer = new ByteWriter();
-      for (const tag of [31, 0x80 | 31]) appendEncodedWrite(Uint8Array.of(tag, 1, 2, 3), writer);
+      for (const tag of [0, 0x80]) appendEncodedWrite(Uint8Array.of(tag, 1, 2, 3), writer);
       stream.send({ operations: writer.content() });
       stream.write({ command: { kind: 'create', path: '/n-', data: null, mode: 'persistentSequential' } });
       const replies = await stream.nextReplies(3);

@@ -7,6 +7,8 @@ const limits = { valueBytesMax: 1 << 20, sessionsMax: 10_000 };
 const quota = { countHard: 5 };
 
 const put = (path: string, data: string, ttlMs?: number) => ({ kind: 'put', path, data: text(data), ttlMs }) as const;
+const item = (path: string) =>
+  ({ ...make(path, 'item', { mode: 'persistentSequential' }), kind: 'createWithParents', containers: true }) as const;
 const remove = (path: string) => ({ kind: 'delete', path, expectedVersion: -1 }) as const;
 const ownedWrite = (requestId: number) => ({ clientId: 'owned', requestId, answeredThrough: 0 });
 const keepingQuotas = (command: Command): Uint8Array => withQuotaMark(encodeCommand(command));
@@ -23,8 +25,8 @@ export function writeAtLaterLevels(story: Story): void {
   makeContainers(story, '/level-7');
   story.write(set('/level-7/set-early', 'value'));
   story.write(set('/level-7/workers', '{"assignment":{}}'));
-  // Below level 8, the first two are malformed, and a plain put sets any znode.
-  story.write(put('/lease', 'early', TTL_MS_MAX), keepingQuotas(set('/app', 'early')));
+  // Below level 8, the first three are malformed, and a plain put sets any znode.
+  story.write(put('/lease', 'early', TTL_MS_MAX), keepingQuotas(set('/app', 'early')), item('/early/'));
   story.write(
     put('/app/lasting', 'accepted'),
     make('/old-lease', '', { mode: 'ttl', ttlMs: TTL_MS_MAX }),
@@ -35,12 +37,14 @@ export function writeAtLaterLevels(story: Story): void {
   makeContainers(story, '/level-8');
   story.write(set('/level-8/set-early', 'value'), put('/lease', 'created', TTL_MS_MAX));
   keepQuotas(story);
+  story.write(item('/queues/kept/items/'), story.named(item('/queues/emptied/items/')));
   // The later results depend on what this snapshot holds: the level, origins, TTLs and quotas.
   story.saveSnapshot();
   putValues(story);
   deleteQuotas(story);
   emptyContainers(story, '/level-7');
   emptyContainers(story, '/level-8');
+  emptyQueue(story);
 }
 
 /** Adds the commands of these levels, which leave every later kind of snapshot record. */
@@ -85,6 +89,14 @@ function emptyContainers(story: Story, parent: string): void {
   const paths = [...UNMARKED, ...IMPLICIT].map((name) => `${parent}/${name}`);
   story.write(...paths.map((path) => remove(`${path}/child`)));
   story.reap(...paths);
+}
+
+/** The parents of an item are implicit containers, and only those within the grant are created. */
+function emptyQueue(story: Story): void {
+  story.write(item('/queues/kept/items/'), { ...item('/outside/grant/'), requiredDepth: 1 });
+  story.write(set('/queues/emptied', 'value'), remove('/queues/emptied/items/0000000000'));
+  story.reap('/queues/emptied/items');
+  story.reap('/queues/emptied');
 }
 
 function putValues(story: Story): void {

@@ -7,6 +7,7 @@ import { withParent } from './internal/ownership/own-znode.js';
 import { PersistentEphemeral } from './persistent-ephemeral.js';
 import type { Client } from '../client/api/client.js';
 import { isZklError } from '../base/api/zkl-error.js';
+import { WITH_CONTAINERS } from '../base/call-markers/with-containers.js';
 import { checkArguments } from '../base/options/call-arguments.js';
 import { requirePath } from '../base/options/path.js';
 import { failAs } from './internal/reword-error.js';
@@ -60,8 +61,9 @@ export class Group {
   async join(session: Session, name: string, data = ''): Promise<void> {
     checkArguments('join(session, name, data)', undefined, arguments[3]);
     const path = `${this.path}/${name}`;
+    const create = (): Promise<unknown> => session.create(path, data, { ...WITH_CONTAINERS, mode: 'ephemeral' });
     using _ = recipeWrite(session);
-    await withParent(session, path, () => session.create(path, data, { mode: 'ephemeral' })).catch(failAs('join'));
+    await withParent(session, path, create).catch(failAs('join'));
   }
 
   /**

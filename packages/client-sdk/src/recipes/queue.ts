@@ -25,6 +25,7 @@ import { ITEM_PREFIX } from './queue/znode-layout.js';
 import { QUEUE_PAGE_SIZE, queueOf } from './lock-queue/entries-ahead.js';
 import { waitLimitOf, reasonOf, untilAborted } from './internal/until-aborted.js';
 import { IMPLICIT_CONTAINER } from '../base/call-markers/implicit-container.js';
+import { WITH_CONTAINERS } from '../base/call-markers/with-containers.js';
 import { IGNORED_BY_HANDOVERS } from '../base/call-markers/ignored-by-handovers.js';
 import { handOver, recipeWrite, takeOver } from './internal/handover.js';
 import { checkArguments, refuseArguments } from '../base/options/call-arguments.js';
@@ -83,7 +84,7 @@ export async function enqueue(calls: Calls, path: string, data: DataInput): Prom
   // The caller may reuse its buffer during the wait.
   const copy = data instanceof Uint8Array ? Uint8Array.prototype.slice.call(data) : data;
   const prefix = path + ITEM_PREFIX;
-  const create = (): Promise<unknown> => calls.create(prefix, copy, { sequential: true });
+  const create = (): Promise<unknown> => calls.create(prefix, copy, { ...WITH_CONTAINERS, sequential: true });
   using _ = recipeWrite(calls);
   await handOver(calls, path, () => withParent(calls, prefix, create), { isItem: true }).catch(failAs('enqueue'));
 }

@@ -294,6 +294,7 @@ const registry = /*@__PURE__*/ describeOutline({
       tokenHoldsMs: 13,
       supportsAwaitTurn: 8,
       clockMs: 1,
+      supportsCreateWithContainers: 8,
     },
     WatchBatch: {
       watchIds: [1,13,"repeated"],

@@ -152,7 +152,7 @@ export interface WorldSettings {
   readonly leaderAfterCalls: number;
   /** Whether clients create znodes with a TTL. */
   readonly ttls: boolean;
-  /** Whether clients call `put`, and `create` with `parents`. */
+  /** Whether clients call `put`, `enqueue`, and `create` with `parents`. */
   readonly parents: boolean;
   /** The most ephemeral znodes that are deleted with their session. Others go in batches before. */
   readonly ephemeralsTogether: number;

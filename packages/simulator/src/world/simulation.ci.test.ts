@@ -56,6 +56,11 @@ it('a znode that a put has renewed lives its whole TTL again', async () => {
   expect(await pass([1, 2, 3], { override })).toContain('time to live renewed');
 });
 
+it('an item and its missing parents are one write', async () => {
+  const override = { parents: true, levels: true, clients: 3, safetyMs: 2_000, finalScenario: undefined };
+  expect(await pass([1, 2, 3], { override })).toContain('item created with its parent');
+});
+
 it('a write that was given up takes effect before the next write and handover, or never', async () => {
   const reached = await pass([5, 14, 15], { override: { ...WITHOUT_WORKLOAD, finalScenario: 'givenUpWrites' } });
   const stalls = ['write stalled in a connection', 'write stalled in a follower'];

@@ -91,7 +91,7 @@ it('a client id loses its owner when the client expires', () => {
 
 it('a write with a caller is malformed below feature level 2, as on older servers', () => {
   const [knowing, unknowing] = [atLevel(1), atLevel(1)];
-  expect([write(knowing, 'app')]).toEqual(unknowing.applyBytes([Uint8Array.of(31)]));
+  expect([write(knowing, 'app')]).toEqual(unknowing.applyBytes([Uint8Array.of(0)]));
   expect(knowing.machine.digest).toBe(unknowing.machine.digest);
 });
 

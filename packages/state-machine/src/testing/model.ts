@@ -36,6 +36,8 @@ interface ModelNode {
   readonly ttlMs: number;
   /** Whether it was created below feature level 8. */
   isOld?: boolean;
+  /** A container that becomes plain once it is written to. */
+  isImplicit?: boolean;
   quota: Quota | undefined;
   acl: Acl;
 }
@@ -233,7 +235,7 @@ export class Model {
     const isTooMuch = command.quota !== null && node.quota === undefined && others >= this.#limits.quotasMax;
     if (isTooMuch) return refuse('TOO_MANY_NODES');
     node.quota = command.quota ?? undefined;
-    if (mustLast) node.kind = 'plain';
+    if (mustLast || (node.isImplicit && command.quota !== null)) node.kind = 'plain';
     return { kind: 'quotaSet', zxid };
   }
 
@@ -246,6 +248,7 @@ export class Model {
     if (denies(node, 'admin', now)) return refuse('NO_AUTH');
     if (![-1, node.stat.aversion].includes(command.expectedVersion)) return refuse('BAD_VERSION');
     node.acl = command.acl;
+    if (node.isImplicit) node.kind = 'plain';
     node.stat = { ...node.stat, aversion: node.stat.aversion + 1 };
     return { kind: 'set', zxid, stat: node.stat };
   }
@@ -324,7 +327,15 @@ export class Model {
     if (parent === undefined) return refuse('NO_NODE');
     if (denies(parent, 'create', now)) return refuse('NO_AUTH');
     const path = sequential ? asked + String(parent.creates).padStart(10, '0') : asked;
-    if (this.nodes.has(path)) return found(path);
+    const existing = this.nodes.get(path);
+    if (existing?.isImplicit && existing.kind === 'container' && ifAbsent && mode === 'persistent') {
+      if (data === null) existing.kind = 'plain';
+      else {
+        const set = this.#set(path, data, -1, now);
+        return set.kind === 'set' ? { ...set, kind: 'created', path, created: true } : set;
+      }
+    }
+    if (existing !== undefined) return found(path);
     if (parent.kind === 'ephemeral') return refuse('NO_CHILDREN_FOR_EPHEMERALS', path);
     if (this.#exceeds(parentOf(path), 1, data?.length ?? 0)) return refuse('QUOTA_EXCEEDED', path);
     const owner = kind === 'ephemeral' ? now.session! : ZXID_ZERO;
@@ -345,7 +356,10 @@ export class Model {
     if (path.split('/').length - 1 > 64) return refuse('TOO_MANY_NODES');
     if (this.nodes.get(base)!.kind === 'ephemeral') return refuse('NO_CHILDREN_FOR_EPHEMERALS');
     if (this.#exceeds(base, missing.length + 1, data?.length ?? 0)) return refuse('QUOTA_EXCEEDED');
-    for (const parent of missing) this.#insert(parent, null, now);
+    for (const parent of missing) {
+      this.#insert(parent, null, now);
+      if (command.containers) Object.assign(this.nodes.get(parent)!, { kind: 'container', isImplicit: true });
+    }
     return create();
   }
 
@@ -389,6 +403,7 @@ export class Model {
     node.stat = { ...node.stat, version: node.stat.version + 1, mzxid: now.zxid, mtimeMs: now.timeMs, dataLength };
     this.#record('set', path, now, node.stat, node.data, previous);
     this.#keepSetValue(node);
+    if (node.isImplicit) node.kind = 'plain';
   }
 
   /** No generated path is that of a partitions' assignment. */

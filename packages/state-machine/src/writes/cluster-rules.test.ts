@@ -32,8 +32,8 @@ describe('the cluster settings at feature level 0', () => {
     expect(feeder.apply({ kind: 'setLimits', sessionsMax: 1 })).toMatchObject({ code: 'UNIMPLEMENTED' });
     // Release 0.1 treats these commands as malformed writes, so apply three of those for
     // comparison.
-    plain.applyBytes([new Uint8Array([31]), new Uint8Array([31])]);
-    plain.applyBytes([new Uint8Array([31])]);
+    plain.applyBytes([new Uint8Array([0]), new Uint8Array([0])]);
+    plain.applyBytes([new Uint8Array([0])]);
     feeder.timeMs = plain.timeMs = 2000;
     for (const each of [feeder, plain]) each.create('/a', 'x');
     expect(feeder.machine.digest).toBe(plain.machine.digest);

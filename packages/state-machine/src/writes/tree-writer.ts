@@ -24,7 +24,7 @@ import {
   type Result,
   type Zxid,
 } from '@zkl/wire';
-import { LEVEL_OF_IMPLICIT_CONTAINERS, LEVEL_OF_LASTING_VALUES } from '@zkl/wire/internal';
+import { KIND_CREATE_WITH_CONTAINERS, LEVEL_OF_IMPLICIT_CONTAINERS, LEVEL_OF_LASTING_VALUES } from '@zkl/wire/internal';
 import { isAssignment, WORKERS } from '../partition-assignment-mark.js';
 import { PathBuilder, type ChangeRecorder } from '../history/change-recorder.js';
 import type { StoredAcl } from '../store/acl-table.js';
@@ -157,6 +157,7 @@ export class TreeWriter {
     for (; depth < scanner.count - 1; depth++) {
       scanner.component(depth, bytes, name);
       parent = store.insert(parent, name, bytes, 0, NULL_DATA, moment);
+      if (reader.kind === KIND_CREATE_WITH_CONTAINERS) store.extras.setContainer(parent, ORIGIN_IMPLICIT);
       this.#recorder?.created(parent, this.#at(bytes, pathStart, name.end), bytes, 0, NULL_DATA, moment);
     }
     return parent;

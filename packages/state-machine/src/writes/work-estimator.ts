@@ -50,6 +50,7 @@ export class WorkEstimator {
       case 'put':
       case 'putWithTtl':
       case 'createWithParents':
+      case 'createWithContainers':
         return 1;
       case 'transaction':
         return this.#ofTransaction(reader, max);

@@ -25,7 +25,7 @@ import {
   type Result,
   SET_RESULT_WORDS,
 } from '@zkl/wire';
-import { KIND_PUT_WITH_TTL } from '@zkl/wire/internal';
+import { KIND_CREATE_WITH_CONTAINERS, KIND_PUT_WITH_TTL } from '@zkl/wire/internal';
 import type { ChangeHistory } from '../history/change-history.js';
 import { ChangeRecorder } from '../history/change-recorder.js';
 import type { ColumnStore } from '../store/column-store.js';
@@ -101,6 +101,7 @@ export class WriteApplier {
     switch (reader.kind) {
       case KIND_CREATE:
       case KIND_CREATE_WITH_PARENTS:
+      case KIND_CREATE_WITH_CONTAINERS:
         return this.#tree.create(reader, moment, reader.sessionEpoch, reader.sessionCounter);
       case KIND_SET:
         return this.#tree.setNode(reader, moment);

@@ -187,6 +187,7 @@ export function writeClientCommand(command: ClientCommand, tags: CommandTags, wr
 }
 
 function clientKindOf(command: ClientCommand): number {
+  if (command.kind === 'createWithParents' && command.containers) return k.KIND_CREATE_WITH_CONTAINERS;
   return command.kind === 'put' && command.ttlMs !== undefined ? k.KIND_PUT_WITH_TTL : CLIENT_KINDS[command.kind];
 }
 

@@ -84,6 +84,8 @@ function commandOf(reader: CommandReader, end: number): Command {
       return operationOf(reader) as Command;
     case k.KIND_CREATE_WITH_PARENTS:
       return { ...createOf(reader), kind: 'createWithParents', requiredDepth: reader.requiredDepth };
+    case k.KIND_CREATE_WITH_CONTAINERS:
+      return { ...createOf(reader), kind: 'createWithParents', requiredDepth: reader.requiredDepth, containers: true };
     case k.KIND_PUT:
     case k.KIND_PUT_WITH_TTL: {
       const ttl = reader.kind === k.KIND_PUT ? undefined : { ttlMs: reader.ttlMs };

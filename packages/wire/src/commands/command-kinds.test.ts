@@ -38,6 +38,7 @@ const RELEASED: Partial<Record<KindName, number>> = {
   sessionsCheckpoint: 5,
   putWithTtl: 8,
   keepsQuotas: 8,
+  createWithContainers: 8,
 };
 
 const released = Object.entries(COMMAND_KINDS).filter(([name]) => name in RELEASED);
@@ -60,7 +61,7 @@ it.each([
   [{ callerLength: 0, isGuarded: true }, 4],
   [{ callerLength: 0, keepsQuotas: true }, 8],
 ])('applies each released kind with %o from the same feature level as released servers', (fields, levelMin) => {
-  const levels: Record<number, number> = { 12: 4, 13: 4, 14: 4, 15: 5, 27: 2, 28: 8, 29: 5, 30: 8 };
+  const levels: Record<number, number> = { 12: 4, 13: 4, 14: 4, 15: 5, 27: 2, 28: 8, 29: 5, 30: 8, 31: 8 };
   for (const [, { number: kind }] of released) {
     const reader = Object.assign(new CommandReader(), { kind, callerLength: -1 }, fields);
     expect(levelToApply(reader), `kind ${kind}`).toBe(Math.max(levelMin, levels[kind] ?? 0));

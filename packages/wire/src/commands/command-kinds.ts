@@ -4,7 +4,14 @@ import type { Command, TransactionOperation } from './commands.js';
 import * as r from './cluster-commands.js';
 
 /** The commands, the steps of a transaction, and the prefixes of a command. */
-export type KindName = Command['kind'] | TransactionOperation['kind'] | 'putWithTtl' | 'as' | 'guarded' | 'keepsQuotas';
+export type KindName =
+  | Command['kind']
+  | TransactionOperation['kind']
+  | 'putWithTtl'
+  | 'createWithContainers'
+  | 'as'
+  | 'guarded'
+  | 'keepsQuotas';
 
 /** A row of `COMMAND_KINDS`. */
 export interface CommandKind {
@@ -32,6 +39,7 @@ export const COMMAND_KINDS: Readonly<Record<KindName, CommandKind>> = {
   createWithParents: { number: k.KIND_CREATE_WITH_PARENTS, level: 3, sender: 'client', isAppliedBelowLevel: true },
   put: { number: k.KIND_PUT, level: 3, sender: 'client', isAppliedBelowLevel: true },
   putWithTtl: { number: k.KIND_PUT_WITH_TTL, level: 8, sender: 'client' },
+  createWithContainers: { number: k.KIND_CREATE_WITH_CONTAINERS, level: 8, sender: 'client' },
   check: { number: k.KIND_CHECK, level: 0, sender: 'transaction' },
   checkAbsent: { number: k.KIND_CHECK_ABSENT, level: 0, sender: 'transaction' },
   get: { number: k.KIND_GET, level: 0, sender: 'transaction' },

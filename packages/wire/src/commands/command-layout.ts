@@ -12,6 +12,7 @@
  * body      create:                        mode, path, data
  *           set:                           int32 expected version, path, data
  *           createWithParents:             varint required depth, mode, path, data
+ *           createWithContainers:          the same
  *           put:                           varint required depth, path, data
  *           delete, deleteRecursive:       int32 expected version, path
  *           transaction:                   varint count and comparisons, varint count and operations (then), the same (else)
@@ -41,7 +42,7 @@
  * acl       see acl-codec.ts, also for auth IDs
  * ```
  *
- * Kinds 23 to 26 have neither a write id nor a session. Kind 31 is unused.
+ * Kinds 23 to 26 have neither a write id nor a session. Kind 0 is unused.
  * An unknown kind results in MARSHALLING_ERROR and changes nothing. `feature-levels.ts` lists the
  * feature level that each kind needs. In the layout, `history` is the cluster UUID.
  */
@@ -76,6 +77,8 @@ export const KIND_PUT_WITH_TTL = 28;
 /** Valid only inside a transaction. */
 export const KIND_ADVANCE_SEQUENCE = 29;
 export const KIND_KEEPS_QUOTAS = 30;
+/** A createWithParents with `containers`. */
+export const KIND_CREATE_WITH_CONTAINERS = 31;
 
 export const KIND_MASK = 0x1f;
 export const IS_ORDERED = 0x20;
@@ -97,7 +100,12 @@ export const QUOTA_PRESENT = 0x10;
 
 /** Whether a command of this kind creates the missing parents of its znode. */
 export function createsParents(kind: number): boolean {
-  return kind === KIND_PUT || kind === KIND_PUT_WITH_TTL || kind === KIND_CREATE_WITH_PARENTS;
+  return (
+    kind === KIND_PUT ||
+    kind === KIND_PUT_WITH_TTL ||
+    kind === KIND_CREATE_WITH_PARENTS ||
+    kind === KIND_CREATE_WITH_CONTAINERS
+  );
 }
 
 /** Whether a node of this mode gets a suffix. */

@@ -178,14 +178,14 @@ export class CommandReader {
     const cursor = this.#in;
     switch (this.kind) {
       case k.KIND_CREATE_WITH_PARENTS:
+      case k.KIND_CREATE_WITH_CONTAINERS:
       case k.KIND_PUT:
       case k.KIND_PUT_WITH_TTL:
         this.requiredDepth = cursor.varint();
-        if (this.kind === k.KIND_CREATE_WITH_PARENTS) this.#readMode();
         if (this.kind === k.KIND_PUT_WITH_TTL) {
           this.mode = k.MODE_TTL;
           this.ttlMs = cursor.varint();
-        }
+        } else if (this.kind !== k.KIND_PUT) this.#readMode();
         this.#readPath();
         return this.#readData();
       case k.KIND_TRANSACTION:

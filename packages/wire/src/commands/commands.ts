@@ -102,6 +102,8 @@ interface WithParents {
  */
 export interface CreateWithParentsCommand extends Omit<CreateCommand, 'kind' | 'acl'>, WithParents {
   readonly kind: 'createWithParents';
+  /** Makes the missing ancestors implicit containers instead. Needs feature level 8. */
+  readonly containers?: true | undefined;
 }
 
 /**

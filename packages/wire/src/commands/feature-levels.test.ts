@@ -51,9 +51,10 @@ it('knows the level of every command that this release writes', () => {
     ['setLimits', 1],
   ]);
   expect(levelOfKind(encodeCommand({ ...COMMANDS.put, ttlMs: 1 })[0]!)).toBe(8);
+  expect(levelOfKind(encodeCommand({ ...COMMANDS.createWithParents, containers: true })[0]!)).toBe(8);
   expect(levelOfKind(KIND_AS)).toBe(LEVEL_OF_CALLERS);
 });
 
 it('knows no level of kinds that a later release may bring', () => {
-  expect(levelOfKind(31)).toBeUndefined();
+  expect(levelOfKind(0)).toBeUndefined();
 });

@@ -18,7 +18,8 @@ import { KINDS_BY_NUMBER } from './command-kinds.js';
  *   incarnations in member lists. Also advanceSequence, and paths of more than 4,096 bytes.
  * - Level 6 (0.7.0): the state's time follows the leader's clock when that goes back.
  * - Level 7 (0.10.0): implicit containers.
- * - Level 8 (0.14.0): the `keepsQuotas` prefix, put with a TTL, and lasting values.
+ * - Level 8 (0.14.0): the `keepsQuotas` prefix, put with a TTL, createWithContainers, and lasting
+ *   values.
  */
 export const LEVEL_RELEASES: readonly string[] = [
   '0.1.0',

@@ -108,8 +108,8 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
   remove,
   fc.record({ kind: fc.constantFrom('registerWrite' as const, 'registerGuess' as const), value: bytes }),
   fc
-    .tuple(create, u53)
-    .map(([plain, requiredDepth]) => ({ ...plain, kind: 'createWithParents' as const, requiredDepth })),
+    .tuple(create, u53, fc.constantFrom({}, { containers: true } as const))
+    .map(([plain, requiredDepth, more]) => ({ ...plain, kind: 'createWithParents' as const, requiredDepth, ...more })),
   fc.record({ kind: fc.constant('put' as const), path, data, requiredDepth: u53 }),
   fc.record({ kind: fc.constant('put' as const), path, data, requiredDepth: u53, ttlMs: fc.oneof(fc.nat(2), u53) }),
   fc.record({

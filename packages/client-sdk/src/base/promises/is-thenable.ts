@@ -1,4 +1,4 @@
-/** Whether a listener's result must be awaited. */
+/** Whether the result of an application's function must be awaited. */
 export function isThenable(value: unknown): boolean {
   if (value === null || (typeof value !== 'object' && typeof value !== 'function')) return false;
   return typeof (value as { then?: unknown }).then === 'function';

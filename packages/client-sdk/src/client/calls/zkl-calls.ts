@@ -2,6 +2,7 @@ import { isSequential, type PathQuery, type Reply } from '@zkl/wire';
 import type { CallOptions } from '../../base/api/call-options.js';
 import type { Transaction } from '../../base/api/transaction.js';
 import { SEND_CREATE, type Send, type SendsCreate } from '../../base/call-markers/send-create.js';
+import { withContainers } from '../../base/call-markers/with-containers.js';
 import { createReplyOf } from './create-reply.js';
 import { TransactionBuilder } from './transaction-builder.js';
 import { toCodec, type Codec, type StandardSchema } from '../typed-znode/codec.js';
@@ -103,7 +104,7 @@ export abstract class ZklCalls implements Calls {
           (reply, origin) => toCreateResult(createReplyOf(reply, origin, path, root), origin, rooted, root),
           options,
         );
-      return (options as SendsCreate)[SEND_CREATE]?.(create, send) ?? send(create);
+      return (options as SendsCreate)[SEND_CREATE]?.(create, send) ?? send(withContainers(create, options, root));
     });
   }
 

@@ -32,7 +32,7 @@ describe('the JSON codec of a schema', () => {
     let data = await dates.encode(new Date(5));
     for (let i = 0; i < 3; i += 1) data = await dates.encode(await dates.decode(bytes(data)));
     expect(await dates.decode(bytes(data))).toEqual(new Date(5));
-    await expect(dates.encode('yesterday' as never)).rejects.toThrow('no date');
+    expect(() => dates.encode('yesterday' as never)).toThrow('no date');
   });
 
   it('fills in defaults where it reads', async () => {
@@ -43,14 +43,14 @@ describe('the JSON codec of a schema', () => {
 
   it('refuses what JSON cannot hold, and what the schema refuses, before it is stored', async () => {
     const any = jsonCodec<unknown>();
-    await expect(any.encode(undefined)).rejects.toThrow('no JSON');
-    await expect(any.encode(1n)).rejects.toThrow('BigInt');
+    expect(() => any.encode(undefined)).toThrow('no JSON');
+    expect(() => any.encode(1n)).toThrow('BigInt');
     const never = jsonCodec(
       schemaOf(() => {
         throw new Error('never');
       }),
     );
-    await expect(never.encode(1 as never)).rejects.toThrow('never');
+    expect(() => never.encode(1 as never)).toThrow('never');
     await expect(never.decode(bytes('1'))).rejects.toThrow('never');
   });
 });

@@ -2,6 +2,7 @@ import type { DataInput } from '../../base/api/call-options.js';
 import { decodeText } from '../../engine/codec/znode-data.js';
 import { makeError } from '../../base/api/zkl-error.js';
 import { badArguments, describeValue } from '../../base/options/validate.js';
+import { isThenable } from '../../base/promises/is-thenable.js';
 import { draftJson } from './json-draft.js';
 import { rewriteJson, type Edit } from './json-rewrite.js';
 import { jsonText, stringify } from './json-text.js';
@@ -9,7 +10,10 @@ import { wholeMessageOf } from '../../base/redaction/error-text.js';
 
 /** Converts between values of one type and the data of a znode. */
 export interface Codec<T> {
-  /** Encodes a value. An exception is reported as `INVALID_VALUE`. */
+  /**
+   * Encodes a value. An exception is reported as `INVALID_VALUE`. If it returns a promise, later
+   * calls can overtake the write.
+   */
   readonly encode: (value: T) => DataInput | Promise<DataInput>;
   /**
    * Decodes a znode's data, which is null if the znode has none. An exception is reported as
@@ -45,6 +49,8 @@ export type StandardResult<T> =
 const REWRITE = Symbol.for('@zkl/client-sdk/rewrite');
 type Rewrite = (edit: Edit) => Promise<string>;
 
+export const CANNOT_ENCODE = 'The value cannot be encoded';
+
 /** Stores text as UTF-8. Null data is read as `''`. */
 export const textCodec: Codec<string> = { encode: (value) => value, decode: decodeText };
 
@@ -64,20 +70,23 @@ export function jsonCodec<T>(schema?: StandardSchema<T>): Codec<T> {
   const read = async (text: string): Promise<T> => {
     const value: unknown = JSON.parse(text);
     if (schema === undefined) return value as T;
-    const result = await schema['~standard'].validate(value);
-    if (result.issues === undefined) return result.value;
-    const problems = result.issues.map(({ message, path = [] }) => {
-      const field = Array.from(path, (step) => String(typeof step === 'object' ? step.key : step)).join('.');
-      return field === '' ? message : `${field}: ${message}`;
-    });
-    throw new TypeError(problems.join('; '));
+    return outputOf(await schema['~standard'].validate(value));
   };
   const codec: Codec<T> = {
-    encode: async (value) => {
+    // Synchronous if possible, because only then does a write keep its place among later calls.
+    encode: (value) => {
       if (schema === undefined) return stringify(value);
       const { text, probes, check } = draftJson(value);
-      if (probes.length === 0) await read(text);
-      else check(await Promise.all(probes.map((probe) => read(probe).catch(() => undefined))));
+      if (probes.length > 0)
+        return Promise.all(probes.map((probe) => read(probe).catch(() => undefined)))
+          .then(check)
+          .then(() => text);
+      const result = schema['~standard'].validate(JSON.parse(text));
+      if (isThenable(result))
+        return Promise.resolve(result)
+          .then(outputOf)
+          .then(() => text);
+      outputOf(result as StandardResult<T>);
       return text;
     },
     decode: async (data) => read(jsonText(data)),
@@ -86,6 +95,16 @@ export function jsonCodec<T>(schema?: StandardSchema<T>): Codec<T> {
   return Object.defineProperty(codec, REWRITE, {
     value: (edit: Edit) => rewriteJson(read, schema !== undefined, edit),
   });
+}
+
+/** @throws TypeError if the schema has found the input invalid. */
+function outputOf<T>(result: StandardResult<T>): T {
+  if (result.issues === undefined) return result.value;
+  const problems = result.issues.map(({ message, path = [] }) => {
+    const field = Array.from(path, (step) => String(typeof step === 'object' ? step.key : step)).join('.');
+    return field === '' ? message : `${field}: ${message}`;
+  });
+  throw new TypeError(problems.join('; '));
 }
 
 /** Whether {@link encodeEdit} makes use of the stored data. */
@@ -99,9 +118,7 @@ export function keepsFields<T>(codec: Codec<T>): codec is Codec<T> & { readonly 
  * @throws {@link ZklError} `INVALID_VALUE`
  */
 export function encodeEdit<T>(path: string, codec: Codec<T>, edit: Edit & { readonly value: T }): Promise<DataInput> {
-  return convert(path, 'The value cannot be encoded', () =>
-    keepsFields(codec) ? codec[REWRITE](edit) : codec.encode(edit.value),
-  );
+  return convert(path, CANNOT_ENCODE, () => (keepsFields(codec) ? codec[REWRITE](edit) : codec.encode(edit.value)));
 }
 
 /**

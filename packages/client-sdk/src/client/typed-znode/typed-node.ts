@@ -1,13 +1,14 @@
 import { checkArguments, checkCallOptions, copyOptions } from '../../base/options/call-arguments.js';
 import type { ZnodeCalls } from '../../base/api/znode-calls.js';
 import type { ConditionalWriteOptions, ReadCallOptions } from '../../base/api/call-options.js';
-import type { CreateOptions, PutOptions } from '../../base/api/call-options.js';
+import type { CreateOptions, DataInput, PutOptions } from '../../base/api/call-options.js';
 import type { CreateResult, PutResult, ReadResult, SetResult, Stat, WriteResult } from '../../base/api/results.js';
 import { makeError } from '../../base/api/zkl-error.js';
 import type { CallOptions } from '../../base/api/call-options.js';
 import { flag, zxid as requireZxid } from '../../base/options/validate.js';
 import { refusalText } from '../../transport/errors/refusal-text.js';
-import { convert, encodeEdit, keepsFields, type Codec } from './codec.js';
+import { isThenable } from '../../base/promises/is-thenable.js';
+import { CANNOT_ENCODE, convert, encodeEdit, invalidValue, keepsFields, type Codec } from './codec.js';
 import { TypedWatch, type TypedEvent } from './typed-watch.js';
 import { sharedDeadline, updateZnode } from './update-znode.js';
 import { compoundWrite } from '../compound-write.js';
@@ -77,7 +78,7 @@ export class TypedNode<T> {
   /** Creates the znode. */
   async create(value: T, options: CreateOptions = {}): Promise<CreateResult> {
     checkArguments('create(value, options)', options, arguments[2]);
-    return compoundWrite(this.#calls, async () => this.#calls.create(this.path, await this.#encode(value), options));
+    return this.#write(value, (data) => this.#calls.create(this.path, data, options));
   }
 
   /** Reads the value. */
@@ -93,12 +94,12 @@ export class TypedNode<T> {
    */
   async set(value: T, options: ConditionalWriteOptions = {}): Promise<SetResult> {
     checkArguments('set(value, options)', options, arguments[2]);
-    return compoundWrite(this.#calls, () => this.#set(value, options));
+    if (options?.mzxid === undefined || !keepsFields(this.#codec))
+      return this.#write(value, (data) => this.#calls.set(this.path, data, options));
+    return compoundWrite(this.#calls, () => this.#edit(value, options));
   }
 
-  async #set(value: T, options: ConditionalWriteOptions): Promise<SetResult> {
-    if (options?.mzxid === undefined || !keepsFields(this.#codec))
-      return this.#calls.set(this.path, await this.#encode(value), options);
+  async #edit(value: T, options: ConditionalWriteOptions): Promise<SetResult> {
     const call = sharedDeadline(options);
     const { data, stat } = await this.#calls.get(this.path, call());
     if (stat.mzxid !== requireZxid('mzxid', options.mzxid)) {
@@ -112,7 +113,7 @@ export class TypedNode<T> {
   /** Replaces the value, or creates the znode with its missing parents, also with a TTL. */
   async put(value: T, options: PutOptions = {}): Promise<PutResult> {
     checkArguments('put(value, options)', options, arguments[2]);
-    return compoundWrite(this.#calls, async () => this.#calls.put(this.path, await this.#encode(value), options));
+    return this.#write(value, (data) => this.#calls.put(this.path, data, options));
   }
 
   /**
@@ -183,8 +184,16 @@ export class TypedNode<T> {
     return new TypedWatch(watch, (data) => this.#decode(data));
   }
 
-  #encode(value: T) {
-    return convert(this.path, 'The value cannot be encoded', () => this.#codec.encode(value));
+  /** Sends the write at once if the codec is synchronous, so that no later call overtakes it. */
+  #write<R>(value: T, send: (data: DataInput) => Promise<R>): Promise<R> {
+    let data: DataInput | Promise<DataInput>;
+    try {
+      data = this.#codec.encode(value);
+    } catch (cause) {
+      throw invalidValue(this.path, CANNOT_ENCODE, cause);
+    }
+    if (!isThenable(data)) return send(data as DataInput);
+    return compoundWrite(this.#calls, async () => send(await convert(this.path, CANNOT_ENCODE, () => data)));
   }
 
   #decode(data: Uint8Array | null): Promise<T> {

@@ -34,6 +34,7 @@ export function attemptsOf(operation: Operation): CallAttempts {
 }
 
 function nameOf(command: ClientCommand): string {
+  if (command.kind === 'createWithParents' && command.containers) return 'create';
   return command.kind === 'put' && command.ttlMs !== undefined ? 'putWithTtl' : command.kind;
 }
 

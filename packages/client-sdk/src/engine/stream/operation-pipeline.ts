@@ -404,8 +404,9 @@ export class OperationPipeline implements StreamConnectionEvents {
     this.#registerWatches();
   }
 
-  onClock(clockMs: number): void {
-    this.#watches.onClock(clockMs);
+  onWelcome(welcome: AttachWelcome): void {
+    this.#watches.onClock(welcome.clockMs);
+    this.#writer.supportsCreateWithContainers = welcome.supportsCreateWithContainers;
   }
 
   onEvents(batches: readonly WatchBatch[]): void {

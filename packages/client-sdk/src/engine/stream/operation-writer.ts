@@ -1,4 +1,11 @@
-import { appendClientWrite, appendOperation, ByteWriter, compareZxids, type SessionId } from '@zkl/wire';
+import {
+  appendClientWrite,
+  appendOperation,
+  ByteWriter,
+  compareZxids,
+  type ClientCommand,
+  type SessionId,
+} from '@zkl/wire';
 import type { ZklError } from '../../base/api/zkl-error.js';
 import type { WriteIdentity } from './writes/write-identity.js';
 import type { Control, Operation } from '../shared/pipeline-operation.js';
@@ -31,6 +38,8 @@ export class OperationWriter {
   #writer = new ByteWriter(16_384);
   /** The size limits of the current stream's server. */
   sizes = ANY_SIZE;
+  /** From the latest welcome. */
+  supportsCreateWithContainers = false;
 
   constructor(options: OperationWriterOptions) {
     this.#options = options;
@@ -87,7 +96,7 @@ export class OperationWriter {
       if (operation.requestId === 0) operation.requestId = identity.take(nowMs);
       const writeId = identity.writeId(operation.requestId);
       appendClientWrite(
-        operation.isCallDone ? NO_CHANGE : body.command,
+        operation.isCallDone ? NO_CHANGE : this.#supported(body.command),
         { writeId, session, ordered: true },
         this.#writer,
       );
@@ -100,6 +109,12 @@ export class OperationWriter {
       atLeast = seen.zxid;
     }
     appendOperation({ kind: 'read', query, linearizable, atLeast }, this.#writer);
+  }
+
+  /** A plain create has the same kind of result, so a write may be resent in the other form. */
+  #supported(command: ClientCommand): ClientCommand {
+    const isUnknown = command.kind === 'createWithParents' && command.containers && !this.supportsCreateWithContainers;
+    return isUnknown ? { ...command, kind: 'create' } : command;
   }
 
   #appendControl(control: Control): void {

@@ -128,6 +128,16 @@ describe('the bound of all data', () => {
     expect(refusedAt(1.1)).toEqual([true, true, true]);
   });
 
+  it('lets the first member of a group use the reserve, unless its parents would be persistent', () => {
+    const { room, refuses } = setUp();
+    room.pending = room.max;
+    const member = { kind: 'createWithParents', path: '/group/a', data: null, mode: 'ephemeral' } as const;
+    expect(refuses({ ...member, containers: true })).toBe(false);
+    expect(refuses({ ...member, path: '/a' })).toBe(false);
+    expect(refuses(member)).toBe(true);
+    expect(refuses({ ...member, containers: true, mode: 'persistentSequential' })).toBe(true);
+  });
+
   it('gives a caller one share of the reserve, however many sessions it has', () => {
     const { tree, room, dataLimit } = setUp(100_000);
     room.pending = room.max;

@@ -110,8 +110,9 @@ export function lockZnodesOf(command: Command, state: GrowthState): 'ephemeral' 
   const modes = stepsOf(command)
     .filter((step) => growthOfStep(step, state, lengthOf(step, state), true) > 0)
     .map((step) => {
-      const isOne = step.kind === 'create' || (step.kind === 'createWithParents' && !growthOfParents(step.path, state));
-      return isOne ? step.mode : '';
+      if (step.kind === 'createWithParents')
+        return step.containers || !growthOfParents(step.path, state) ? step.mode : '';
+      return step.kind === 'create' ? step.mode : '';
     });
   const others = modes.filter((mode) => mode !== 'container');
   if (modes.length === 0 || others.some((mode) => !mode.startsWith('ephemeral'))) return undefined;

@@ -48,7 +48,7 @@ describe('admitWrite', () => {
   it.each([
     ['MARSHALLING_ERROR', new Uint8Array(0)],
     ['MARSHALLING_ERROR', set('/mine').subarray(0, 5)],
-    ['UNIMPLEMENTED', Uint8Array.of(31, 1, 2, 3)],
+    ['UNIMPLEMENTED', Uint8Array.of(0, 1, 2, 3)],
     ['MESSAGE_TOO_LARGE', new Uint8Array(2_000)],
   ])('rejects an unreadable command with %s', (code, command) => {
     expect(admitWrite(rulesOf(0), command, caller)).toMatchObject({ code, outcome: 'rejected' });

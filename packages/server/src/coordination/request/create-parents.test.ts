@@ -219,3 +219,45 @@ describe('a put that a server has admitted before it knew the feature level', ()
     expect([...sent]).toEqual([...(admit() as Uint8Array)]);
   });
 });
+
+describe('a create with containers', () => {
+  const PLAIN = { kind: 'create', path: '/a/b/', data: new Uint8Array(9_900), mode: 'persistentSequential' } as const;
+  const ITEM = { ...PLAIN, kind: 'createWithParents', containers: true } as const;
+  const tags = { writeId: WRITE_ID, ordered: true };
+
+  /** Its log is at feature level 8, whatever level its server admits at. */
+  function replicaAt(level: number): Replica {
+    const replica = new Replica(8);
+    const { limits } = replica.state.rules;
+    replica.write({ kind: 'raiseLevel', level: 8, limits, history: { id: new Uint8Array(16) } });
+    replica.level = level;
+    return replica;
+  }
+
+  it.each([2, 7])('becomes a plain create at feature level %i, also if it was admitted earlier', (level) => {
+    const [rules, request] = [rulesOf(level, 10_000), encodeCommand(ITEM, tags)];
+    for (const sent of [admitWrite(rules, request, CLIENT), parentsToSend(rules, request)])
+      expect([...(sent as Uint8Array)]).toEqual([...encodeCommand(PLAIN, tags)]);
+  });
+
+  it.each([7, 8])('gives a retry the result of its attempt at feature level %i', (level) => {
+    for (const hasParent of [false, true]) {
+      const replica = replicaAt(level);
+      if (hasParent) replica.write(put('/a/b'));
+      const first = replica.write(ITEM, undefined, tags);
+      expect(first).toMatchObject(hasParent || level === 8 ? { path: '/a/b/0000000000' } : { code: 'NO_NODE' });
+      replica.level = 15 - level;
+      expect(replica.write(ITEM, undefined, tags)).toEqual(first);
+      expect(replica.has('/a/b/0000000001')).toBe(false);
+    }
+  });
+
+  it("creates implicit containers, and only within the caller's grant", () => {
+    const [replica, { permit }] = [replicaAt(8), permitFor('/a/b')];
+    expect(replica.write(ITEM, permit)).toMatchObject({ code: 'NO_NODE' });
+    replica.write(put('/a'));
+    expect(replica.write(ITEM, permit)).toMatchObject({ kind: 'created' });
+    const paths = ['/a', '/a/b', '/a/b/0000000000'];
+    expect(paths.map((path) => replica.state.isImplicitContainer(path))).toEqual([false, true, false]);
+  });
+});

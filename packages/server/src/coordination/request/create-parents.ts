@@ -73,9 +73,13 @@ function withRequiredDepth(bytes: Uint8Array, requiredDepth: number): Uint8Array
   return decoded && encodeCommand({ ...(decoded.command as ParentsCommand), requiredDepth }, decoded);
 }
 
-/** The transaction that replaces a command below its feature level, if there is one that fits. */
+/** The write that replaces a command below its feature level, if there is one that fits. */
 function fallbackOf(bytes: Uint8Array, writeBytesMax: number): Uint8Array | undefined {
   const decoded = decodeCommand(bytes);
+  // A transaction would change the result that a retry gets from a server of 0.13. So the client
+  // gets NO_NODE, and creates the containers itself.
+  if (decoded?.command.kind === 'createWithParents' && decoded.command.containers)
+    return encodeCommand({ ...decoded.command, kind: 'create' }, decoded);
   const transaction = decoded && asTransaction(decoded.command as ParentsCommand);
   const encoded = transaction && encodeCommand(transaction, decoded);
   return encoded === undefined || encoded.length + PREFIX_BYTES_MAX > writeBytesMax ? undefined : encoded;

@@ -15,7 +15,7 @@ const member = (id: number, changes: Partial<MemberLevel> = {}): MemberLevel => 
 });
 
 const LIMITS = encodeCommand({ kind: 'setLimits', sessionsMax: 5 });
-const UNKNOWN = Uint8Array.of(0x80 | 31, 1, 65, 1, 0);
+const UNKNOWN = Uint8Array.of(0x80, 1, 65, 1, 0);
 
 function gateAt(level: number, ...others: MemberLevel[]): LevelGate {
   return new LevelGate({

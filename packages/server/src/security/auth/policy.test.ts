@@ -1,5 +1,5 @@
 import * as wire from '@zkl/wire';
-import { KIND_KEEPS_QUOTAS, KIND_PUT_WITH_TTL } from '@zkl/wire/internal';
+import { KIND_CREATE_WITH_CONTAINERS, KIND_KEEPS_QUOTAS, KIND_PUT_WITH_TTL } from '@zkl/wire/internal';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { resolveOptions } from '../../options/resolve-options.js';
@@ -236,8 +236,11 @@ it.each([
   ['QUERY_', QUERY_NEEDS],
   ['CLASS_', CLASS_NEEDS],
 ])('the table of needs has a line for each %s of the wire', (prefix, table) => {
-  const numbers = Object.entries({ ...wire, KIND_KEEPS_QUOTAS, KIND_PUT_WITH_TTL }).flatMap(([name, value]) =>
-    name.startsWith(prefix) && name !== 'KIND_MASK' ? [value] : [],
-  );
+  const numbers = Object.entries({
+    ...wire,
+    KIND_CREATE_WITH_CONTAINERS,
+    KIND_KEEPS_QUOTAS,
+    KIND_PUT_WITH_TTL,
+  }).flatMap(([name, value]) => (name.startsWith(prefix) && name !== 'KIND_MASK' ? [value] : []));
   expect(new Set(table.keys())).toEqual(new Set(numbers));
 });

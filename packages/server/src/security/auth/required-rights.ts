@@ -79,6 +79,7 @@ export function needsGrant(path: string): boolean {
 const NEEDS_BY_KIND: Readonly<Record<KindName, Requirement>> = {
   create: { method: 'Create', rights: WRITE },
   createWithParents: { method: 'CreateWithParents', rights: WRITE },
+  createWithContainers: { method: 'Create', rights: WRITE },
   put: { method: 'Put', rights: WRITE },
   putWithTtl: { method: 'Put', rights: WRITE },
   set: { method: 'Set', rights: WRITE },

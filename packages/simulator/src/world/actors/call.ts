@@ -92,3 +92,14 @@ export async function makeCall(client: WorldClient, plan: Plan): Promise<boolean
     return false;
   }
 }
+
+/** Runs a call, and returns undefined on an SDK error. Other actors check those errors. */
+export async function attempt<T>(client: WorldClient, work: () => Promise<T>): Promise<T | undefined> {
+  try {
+    return await work();
+  } catch (error) {
+    if (!isZklError(error)) throw error;
+    await client.sleep(20);
+    return undefined;
+  }
+}

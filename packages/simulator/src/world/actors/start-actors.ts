@@ -5,6 +5,7 @@ import { leaseActor } from './lease-actor.js';
 import { mirrorActor } from './mirror-actor.js';
 import { parentsActor } from './parent-znodes-actor.js';
 import { partitionsActor, stopWorkers } from './partitions-actor.js';
+import { queueActor } from './queue-actor.js';
 import { permitsActor } from './semaphore-actor.js';
 import { sessionActor } from './session-actor.js';
 import { ttlActor } from './ttl-actor.js';
@@ -23,6 +24,7 @@ export function startActors(client: WorldClient): void {
     if (settings.leaderAfterCalls > 0 && client.random.chance(0.5)) return;
     client.act('sessions', () => sessionActor(client));
     if (settings.parents) client.act('parents', () => parentsActor(client));
+    if (settings.parents) client.act('queues', () => queueActor(client));
     // Without the SDK nothing checks the cluster UUID, so each address must lead to this cluster.
     if (settings.leases && settings.operatorErrors.length === 0)
       client.act('leases', () => leaseActor(client, settings.leases!));

@@ -1,6 +1,6 @@
-import { isZklError } from '@zkl/client-sdk';
 import { UNITS_PER_MS } from '@zkl/testing/virtual-time';
 import type { WorldClient } from '../client.js';
+import { attempt } from './call.js';
 
 const PARENT = '/ttl';
 const ROUNDS_MAX = 12;
@@ -42,16 +42,5 @@ async function watchOne(client: WorldClient, path: string, ttlMs: number): Promi
       context.violate('ttl-is-lived', `${path} was to live ${ttlMs} ms, and was gone after ${livedMs}`);
     }
     return;
-  }
-}
-
-/** Runs a call, and returns undefined on an SDK error. Other actors check those errors. */
-async function attempt<T>(client: WorldClient, work: () => Promise<T>): Promise<T | undefined> {
-  try {
-    return await work();
-  } catch (error) {
-    if (!isZklError(error)) throw error;
-    await client.sleep(20);
-    return undefined;
   }
 }

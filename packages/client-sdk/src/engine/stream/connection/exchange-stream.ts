@@ -155,7 +155,7 @@ export class ExchangeStream implements SessionStream {
     if (!this.#isOpen) this.#welcome = welcome;
     else if (welcome.header === undefined)
       this.#end(garbled('The Welcome message of the session stream has no header'));
-    else this.#listener.onMet(welcome.header, welcome.clockMs);
+    else this.#listener.onMet(welcome.header, welcome);
   }
 
   #onRequestEnd(end: StreamEnd): void {

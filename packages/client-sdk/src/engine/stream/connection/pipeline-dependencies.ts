@@ -54,8 +54,8 @@ export interface PipelineDependencies extends StreamConnectionDependencies {
 export interface StreamConnectionEvents extends ExchangeDependencies {
   /** The stream is open. */
   onOpen(welcome: AttachWelcome): void;
-  /** A welcome has arrived with this reading of the server's clock. */
-  onClock(clockMs: number): void;
+  /** A welcome has arrived. Without a stream, every request gets one. */
+  onWelcome(welcome: AttachWelcome): void;
   /** The connection was lost, or the server stopped responding. */
   onLost(): void;
   onEvents(batches: readonly WatchBatch[]): void;

@@ -24,7 +24,7 @@ export type SessionStreamEnd = StreamEnd | { readonly kind: 'goodbye'; readonly 
 export interface SessionStreamListener {
   onWelcome(welcome: AttachWelcome): void;
   /** A request has reached a server, which may differ from that of the previous request. */
-  onMet(header: ResponseHeader, clockMs: number): void;
+  onMet(header: ResponseHeader, welcome: AttachWelcome): void;
   /** The leader has changed or is unknown. Called before the replies to which that applies. */
   onLeader(leader: Omit<AttachLeader, '$typeName' | 'members'> & Pick<Partial<AttachLeader>, 'members'>): void;
   onEvents(batches: readonly WatchBatch[]): void;

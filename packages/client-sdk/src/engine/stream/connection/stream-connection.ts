@@ -260,11 +260,11 @@ export class StreamConnection {
     return {
       onWelcome: (welcome) => {
         this.#connection.answered();
-        this.#events.onClock(welcome.clockMs);
+        this.#events.onWelcome(welcome);
         this.#onWelcome(endpoint, welcome);
       },
-      onMet: (header, clockMs) => {
-        this.#events.onClock(clockMs);
+      onMet: (header, welcome) => {
+        this.#events.onWelcome(welcome);
         this.#connection.answered();
         if (!this.#dependencies.clusterUuids.admits(endpoint, header)) return this.#onOtherUuid(endpoint);
         this.origin = { serverId: header.serverId, leaderId: header.leaderId };

@@ -47,8 +47,8 @@ export interface Holding extends AsyncDisposable {
    * handover of work waits for them too, with these conditions:
    *
    * - For a write that was given up, it waits until the cluster would refuse a late copy.
-   * - A recipe's write, such as `claim` or `enqueue`, counts until it has settled. To keep the
-   *   order of calls, a new queue item does not wait for its later steps.
+   * - A recipe's write, such as `claim` or `enqueue`, counts until it has settled. A new queue
+   *   item does not wait for its later steps, such as creating parents below feature level 8.
    * - `withLock`, `runOnce`, jobs and redlock's `using` wait for their function's updates, but not
    *   for those that other code has queued. On a znode with a long queue of updates, the async
    *   context decides which are the function's.
