@@ -119,6 +119,7 @@ describe('the missing parents of an item', () => {
       const inner = scene.newClient({ chroot: '/a/b' });
       await client.create('/a');
       await expect(enqueue(inner, '/q', '')).rejects.toThrow('There is no znode /a/b, the root of this client');
+      await expect(claim(inner, '/c', { keepMs: 1_000 })).rejects.toThrow('There is no znode /a/b, the root');
       await client.create('/a/b');
       await enqueue(inner, '/q', '');
       expect(await czxidOf(inner, '/q')).toBe(await czxidOf(client, '/a/b/q/items/item-0000000000'));

@@ -34,6 +34,7 @@ class ScriptedCluster {
   readonly failures: Record<string, ErrorCode | 'silent' | undefined> = {};
   view = { leaderId: 1, epoch: 1, history: new Uint8Array(16).fill(1) };
   supportsAwaitTurn = true;
+  supportsCreateWithContainers = false;
   /** Replaces the handshake of new streams. */
   onHello: ((stream: ScriptedStream) => void) | undefined;
   #opened = withResolvers<void>();
@@ -130,7 +131,8 @@ class ScriptedCluster {
 
   #welcome(stream: ScriptedStream): void {
     const header = { serverId: stream.serverId, ...this.view };
-    stream.send({ welcome: { layout: 1, header, supportsAwaitTurn: this.supportsAwaitTurn } });
+    const { supportsAwaitTurn, supportsCreateWithContainers } = this;
+    stream.send({ welcome: { layout: 1, header, supportsAwaitTurn, supportsCreateWithContainers } });
   }
 }
 

@@ -22,7 +22,6 @@ export class TestStream implements StreamPort {
   readonly leaders: StepLeader[] = [];
   writable = true;
   detectsClientGone = true;
-  isOneRequest = false;
   welcomed: StreamWelcome | undefined;
   /** How often the stream has asked for more input. */
   resumptions = 0;

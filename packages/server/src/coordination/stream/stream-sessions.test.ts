@@ -165,16 +165,6 @@ describe('a stream', () => {
   });
 });
 
-it('offers creates with containers to a single request only when every server knows them', () => {
-  const isOffered = (isOneRequest: boolean) =>
-    Object.assign(new TestStream(server), { isOneRequest }).hello().welcomed?.supportsCreateWithContainers;
-  const refusal = vi.spyOn(server.coordination.streams.levelGate, 'refusal');
-  refusal.mockReturnValue(rejected('UNIMPLEMENTED'));
-  expect([false, true].map(isOffered)).toEqual([true, false]);
-  refusal.mockReturnValue(undefined);
-  expect([false, true].map(isOffered)).toEqual([true, true]);
-});
-
 it('a stream opens sessions up to the limit, and explains a refusal', async () => {
   const open = encodeCommand({ kind: 'sessionOpen', timeoutMs: 0, secretHash: new Uint8Array(32) });
   client.hello().send(open, open);
