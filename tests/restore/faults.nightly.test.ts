@@ -104,7 +104,7 @@ describe.concurrent('a restore', () => {
     await site.wipe([1]);
     await expect(site.start(1, { initialClusterState: 'existing' })).rejects.toThrow('there is no other member');
     await site.wipe([1]);
-    const killed = restore(file);
+    const killed = restore(file, '--after-epoch=0');
     await until('the wait', () => killed.stderr.includes('Waiting'));
     await expect(site.start(1)).rejects.toMatchObject({ code: 'DATA_FOLDER_IN_USE' });
     killed.child.kill('SIGKILL');

@@ -108,10 +108,7 @@ describe.concurrent('a restored cluster', () => {
     await Promise.all([1, 3, 4, 5].map((id) => site.start(id, EXISTING)));
     await site.logged(/initialClusterState is "existing", so it is waiting/);
     const { warnings } = await site.restore(2, alone.path(1));
-    expect(warnings).toEqual([
-      expect.stringContaining('The members were 1, and are 1, 2, 3, 4, 5 now'),
-      expect.stringContaining('--after-epoch'),
-    ]);
+    expect(warnings).toEqual([expect.stringContaining('The members were 1, and are 1, 2, 3, 4, 5 now')]);
     expect(site.log.events('serving')).toEqual([]);
     await site.start(2);
     await site.untilConverged([1, 2, 3, 4, 5]);

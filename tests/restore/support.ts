@@ -25,10 +25,11 @@ export class Site extends Cluster {
 
   /**
    * Restores a backup for one server. It skips the wait for old sessions unless `more` enables it.
+   * `afterEpoch` keeps the outcome the same if a Thursday begins during the test.
    */
   restore(id: number, from: string, more: Partial<RestoreServerOptions> = {}): Promise<RestoreReport> {
     const { dependencies: _, ...options } = this.optionsOf(id);
-    return restoreServer({ ...options, from, wait: false, ...more });
+    return restoreServer({ ...options, from, wait: false, afterEpoch: 0, ...more });
   }
 
   override client(options: Partial<NodeClientOptions> = {}): Client {

@@ -16,11 +16,17 @@ import type { TestServerOptions } from '../support/cluster.js';
 
 type ImportRequest = Parameters<typeof importZooKeeper>[1];
 
-/** Imports with `zookeeper.enabled`, and by default neither waits nor keeps the sessions. */
+/** A first import with `zookeeper.enabled`. By default it neither waits nor keeps the sessions. */
 export function runImport(server: TestServerOptions, directory: string, request: Partial<ImportRequest> = {}) {
   const { dependencies: _dependencies, logger: _logger, ...input } = server;
   const options = resolveOptions({ zookeeper: { enabled: true }, ...input });
-  return importZooKeeper(options, { directories: [directory], keepSessions: false, wait: false, ...request });
+  return importZooKeeper(options, {
+    directories: [directory],
+    keepSessions: false,
+    wait: false,
+    afterEpoch: 0,
+    ...request,
+  });
 }
 
 export const SESSION = zxid(0x8100_0001, 7);

@@ -12,7 +12,10 @@ it('an import that keeps the sessions does not wait, and warns about fencing tok
   await using cleanup = new Cleanup();
   const source = await smallSource(cleanup, { timeoutMs: NEVER_MS, epoch: 2 ** 21 });
   const server = { port: 0, limits, dataFolder: await temporaryDirectory(cleanup) };
-  const report = await runImport(server, source, { wait: true, keepSessions: true });
+  const request = { wait: true, keepSessions: true, afterEpoch: undefined };
+  // The source is from 2024, and the kept sessions may hold tokens of an earlier import.
+  await expect(runImport(server, source, request)).rejects.toThrow(`add --after-epoch ${2 ** 21}\n`);
+  const report = await runImport(server, source, { ...request, afterEpoch: 2 ** 21 });
   expect(report).toMatchObject({ znodes: 2, sessionsEnded: 0, sessionsKept: 1 });
   expect(report.epoch).toBeGreaterThanOrEqual(2 ** 21 + 65_536);
   expect(report.warnings).toEqual([expect.stringContaining('password'), expect.stringContaining('53 bits')]);

@@ -5,7 +5,7 @@ import { FileTrace } from '@zkl/dev-tools/file-trace';
 import { lockFolder, readStoppedFolder } from '@zkl/log-store';
 import { ZnodeStateMachine } from '@zkl/state-machine';
 import { LEVEL_OF_MEMBERS, type Command } from '@zkl/wire';
-import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { restoreServer, type RestoreServerOptions } from './restore-server.js';
 import { directoryOfTest, TestLog, uuidOf, writeBackup } from './testing/test-backups.js';
 import { startOldServer, stopOldServers, STOPPED, WITH_DATA } from './testing/test-old-server.js';
@@ -13,11 +13,15 @@ import { startOldServer, stopOldServers, STOPPED, WITH_DATA } from './testing/te
 const OLD_UUID = uuidOf('a');
 const STATE = new TestLog(2).stateAt();
 const PEER_SECRET = 'a secret that lets servers join';
+const WEDNESDAY_MS = Date.parse('2026-03-18T23:00:00Z');
+const THURSDAY_MS = Date.parse('2026-03-19T01:00:00Z');
 
 let from: string;
 let dataFolder: string;
 let steps: string[];
 beforeEach(async () => {
+  vi.useFakeTimers({ toFake: ['Date'], now: WEDNESDAY_MS });
+  onTestFinished(() => void vi.useRealTimers());
   const directory = await directoryOfTest(onTestFinished);
   [from, dataFolder, steps] = [join(directory, 'a.zklb'), join(directory, 'data'), []];
   await writeBackup(from, STATE, { history: OLD_UUID });
@@ -73,6 +77,36 @@ it('starts above `afterEpoch`, and above the epoch of the data that it replaces'
   expect(steps.at(-1)).toContain('--until');
 });
 
+describe('if the clock cannot put it after a restore that it does not see', () => {
+  it('is refused before it writes, and names the time of the source and the highest known epoch', async () => {
+    const { epoch } = await restore();
+    const before = await readdir(dataFolder);
+    vi.setSystemTime(THURSDAY_MS);
+    const advice = `2026-03-18T23:00:00.000Z.*not, add --after-epoch ${epoch}\n.*add 131072 to ${epoch} .*no data was changed`;
+    const message: unknown = expect.stringMatching(new RegExp(advice, 's'));
+    await expect(restore({ wait: true })).rejects.toMatchObject({ code: 'CONFIGURATION', message });
+    expect(await readdir(dataFolder)).toEqual(before);
+  });
+
+  it.each([{ afterEpoch: 0 }, { afterToken: '0x100000001' }])('continues with %o', async (more) => {
+    vi.setSystemTime(THURSDAY_MS);
+    await expect(restore({ wait: true, ...more })).rejects.toThrow('would wait');
+  });
+
+  it('makes a copy without a warning, and only warns if it does not wait', async () => {
+    vi.setSystemTime(THURSDAY_MS);
+    expect((await restore({ wait: true, copy: true })).warnings).toEqual([]);
+    expect((await restore()).warnings).toEqual([expect.stringContaining('--after-epoch')]);
+  });
+});
+
+it('counts the age of a data directory from its last write', async () => {
+  await restore();
+  await expect(restore({ from: dataFolder, wait: true })).rejects.toThrow('would wait');
+  vi.setSystemTime(THURSDAY_MS);
+  await expect(restore({ from: dataFolder, wait: true })).rejects.toThrow('fencing tokens could repeat');
+});
+
 it.each<Partial<RestoreServerOptions>>([
   { afterToken: (500_000n << 32n) + 7n },
   { afterToken: '2147483648000007' },
@@ -121,8 +155,7 @@ it('is refused before it writes while a member in the options or in the backup r
 });
 
 it('counts its wait from the first probe of a member that only the backup names', async () => {
-  vi.useFakeTimers({ toFake: ['performance'] });
-  onTestFinished(() => void vi.useRealTimers());
+  vi.useRealTimers().useFakeTimers({ toFake: ['Date', 'performance'], now: WEDNESDAY_MS });
   const { address } = await startOldServer((socket) => {
     vi.advanceTimersByTime(100_000);
     socket.end();

@@ -4,7 +4,6 @@ import { nudgeThreadPool } from '@zkl/log-store/internal';
 import { HISTORY_ID_BYTES } from '@zkl/wire';
 import type { CreateServerOptions } from './create-server.js';
 import { hexOf, randomId } from './replica/generate-ids.js';
-import { RESTORE_EPOCHS } from './replica/identity/find-mismatch.js';
 import type { OrHostname } from './options/define-options.js';
 import { resolveOptions, type ServerOptions } from './options/resolve-options.js';
 import { zxidToBigint } from './base/zxid-codec.js';
@@ -18,11 +17,12 @@ import {
   checkSource,
   explainOtherServer,
   ownerWarnings,
+  refuseUnknownEpoch,
   restoreError,
   warningsOf,
 } from './backup/restore/restore-checks.js';
 import { knownEpochOf } from './backup/restore/parse-known-epoch.js';
-import { restoreEpoch } from './backup/restore/restore-epoch.js';
+import { hasClockGrown, restoreEpoch } from './backup/restore/restore-epoch.js';
 import type { RestoreReport, RestoreRequest } from './backup/restore/restore-types.js';
 import type { Source } from './backup/restore/source-state.js';
 import { readZooKeeperSource, type ImportRequest } from './backup/restore/zookeeper-source.js';
@@ -124,7 +124,13 @@ async function prepare(
   // for.
   const hasClients = !copy || replacedEpoch > 0;
   const safeAtMs = stoppedAtMs + (wait && hasClients && keepsSessions !== true ? longestTimeoutMs(source, options) : 0);
-  const epoch = restoreEpoch(Math.max(source.epochMax, replacedEpoch, afterEpoch ?? 0), Date.now());
+  const knownEpoch = Math.max(source.epochMax, replacedEpoch, afterEpoch ?? 0);
+  const [sinceMs, nowMs] = [Math.max(timeMs, source.savedAtMs ?? 0), Date.now()];
+  // Even this server's own data may have missed a restore on another. Without the wait, no old
+  // client runs, so none can hold a greater fencing token, and a warning is enough.
+  const isEpochKnown = copy || afterEpoch !== undefined || hasClockGrown(sinceMs, nowMs);
+  if (!isEpochKnown && wait) refuseUnknownEpoch(sinceMs, knownEpoch);
+  const epoch = restoreEpoch(knownEpoch, nowMs);
   const history = hexOf(randomId(HISTORY_ID_BYTES));
   const parent = copy ? undefined : source.history;
   await target.prepare(bootstrapRestoredData(state, { history, parent, epoch, highestId }, options, keepsSessions));
@@ -134,10 +140,6 @@ async function prepare(
   if (seconds > 0)
     onProgress?.(`Waiting ${seconds} s, until the sessions and locks of the old cluster have expired.${hint}`);
   await servers.checkUntil(safeAtMs);
-  // The new epoch must exceed that of any earlier restore. Unless the target directory records one,
-  // only the operator knows: even this server's own data may have missed a restore on another.
-  const isRestoredSince = replacedEpoch >= appliedZxid.epoch + RESTORE_EPOCHS;
-  const isEpochKnown = copy || afterEpoch !== undefined || isRestoredSince || kind === 'zookeeper';
   return {
     source: { kind, path, zxid: zxidToBigint(appliedZxid), timeMs, committedZxid: zxidToBigint(source.committedZxid) },
     dataFolder: target.folder,

@@ -16,7 +16,7 @@ export type { ServerDependencies } from '../compose/server-dependencies.js';
 export { PEER_LIMITS } from '../peer/peer-limits.js';
 export { bootstrapRestoredData } from '../backup/restore/bootstrap-restored-data.js';
 export { resolveOptions };
-export { restoreEpoch } from '../backup/restore/restore-epoch.js';
+export { hasClockGrown, restoreEpoch } from '../backup/restore/restore-epoch.js';
 export { ZklServer };
 
 /**

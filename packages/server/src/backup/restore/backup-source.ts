@@ -23,6 +23,7 @@ export async function readBackupSource(kind: 'backup' | 'followFolder', path: st
     committedZxid: state.appliedZxid,
     isUntilIdle: until !== undefined && compareZxid(state.appliedZxid, latestZxid) === 0,
     epochMax: Math.max(latestZxid.epoch, beside),
+    savedAtMs: head.savedAtMs,
     ...oldMembersOf([{ members: head.members, highestId: 0 }, ...(latestList === undefined ? [] : [latestList.list])]),
     maxSessionTimeoutMs: head.maxSessionTimeoutMs,
     warnings,

@@ -5,6 +5,7 @@ import { isOutOfDescriptors } from '@zkl/log-store/internal';
 import { OtherLimitsError, SnapshotDamagedError } from '@zkl/state-machine';
 import { LEVEL_OF_MEMBERS } from '@zkl/wire';
 import { BackupError } from '../index.js';
+import { RESTORE_EPOCHS } from '../../replica/identity/find-mismatch.js';
 import { ServerError } from '../../base/errors/server-error.js';
 import { toServerError } from '../../base/errors/to-server-error.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
@@ -67,6 +68,16 @@ export function checkSource({ path, clusterId, state }: Source, options: ServerO
   const missing = limitsToRaise(valueBytesMax, options.limits);
   if (missing !== undefined)
     refuse(`the cluster allows values of ${valueBytesMax} bytes: configure its servers with ${missing}`);
+}
+
+/** Asks for the epoch of an earlier restore that neither the data nor the clock rules out. */
+export function refuseUnknownEpoch(sinceMs: number, knownEpoch: number): never {
+  refuse(
+    'fencing tokens could repeat if the cluster was restored or imported after this data was written, at ' +
+      `${new Date(sinceMs).toISOString()}.\nIf it was not, add --after-epoch ${knownEpoch}\n` +
+      'If it was, add --after-epoch with the epoch that was printed then, or --after-token with the greatest fencing ' +
+      `token in use. If both are lost, add ${2 * RESTORE_EPOCHS} to ${knownEpoch} for each such restore`,
+  );
 }
 
 /** Lists what the restore could not verify and the operator must check. */

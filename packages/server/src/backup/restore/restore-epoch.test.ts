@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { restoreEpoch } from './restore-epoch.js';
+import { hasClockGrown, restoreEpoch } from './restore-epoch.js';
 
 const WEEK_MS = 7 * 86_400_000;
 
@@ -13,6 +13,26 @@ it('starts a later restore of the same week above every epoch of the earlier one
       expect(second).toBeGreaterThan(restoreEpoch(one, firstMs) + elections);
     }),
   );
+});
+
+it('says that the clock has grown only if no restore since has a later epoch', () => {
+  const time = fc.integer({ min: 0, max: 3 * WEEK_MS });
+  fc.assert(
+    fc.property(time, time, time, (...times) => {
+      const [sourceMs, unseenMs, nowMs] = times.sort((a, b) => a - b);
+      return !hasClockGrown(sourceMs, nowMs) || restoreEpoch(1, nowMs) >= restoreEpoch(1, unseenMs);
+    }),
+  );
+});
+
+it.each([
+  ['2026-03-12T00:00:00Z', '2026-03-18T23:59:59.999Z', true],
+  ['2026-03-18T23:59:59.999Z', '2026-03-19T00:00:00Z', false],
+  ['2026-03-13T12:00:00Z', '2026-03-20T13:00:00Z', false],
+  ['2026-03-13T12:01:00Z', '2026-03-13T12:00:00Z', true],
+  ['2026-03-13T12:01:00.001Z', '2026-03-13T12:00:00Z', false],
+])('from %s to %s, the clock has grown: %s', (since, now, expected) => {
+  expect(hasClockGrown(Date.parse(since), Date.parse(now))).toBe(expected);
 });
 
 it('skips at least 65,536 epochs at any time', () => {

@@ -3,6 +3,7 @@ import { RESTORE_EPOCHS } from '../../replica/identity/find-mismatch.js';
 const MS_PER_EPOCH = 10_000;
 /** One week. It is below `RESTORE_EPOCHS`, so restores from the same data stay in one range. */
 const CLOCK_EPOCHS = 60_480;
+const CLOCK_ERROR_MS_MAX = 60_000;
 
 /**
  * The first epoch of a restored cluster, from the highest epoch that the restore has found. It lies
@@ -16,4 +17,10 @@ const CLOCK_EPOCHS = 60_480;
 export function restoreEpoch(knownEpoch: number, nowMs: number): number {
   const range = Math.ceil(knownEpoch / RESTORE_EPOCHS) + 1;
   return range * RESTORE_EPOCHS + (Math.floor(nowMs / MS_PER_EPOCH) % CLOCK_EPOCHS);
+}
+
+/** Whether {@link restoreEpoch} has grown with the clock during all the time since `sinceMs`. */
+export function hasClockGrown(sinceMs: number, nowMs: number): boolean {
+  const weekOf = (ms: number): number => Math.floor(ms / MS_PER_EPOCH / CLOCK_EPOCHS);
+  return weekOf(sinceMs) === weekOf(nowMs) && nowMs >= sinceMs - CLOCK_ERROR_MS_MAX;
 }

@@ -12,8 +12,8 @@ export interface RestoreRequest {
   readonly until?: Date | bigint | string | undefined;
   /**
    * The greatest fencing token in use; a string is decimal or `0x...`. All new tokens are greater.
-   * Set it if there was an earlier restore that neither the source nor the data directory has
-   * recorded. Default: none.
+   * Set it if the cluster was restored after the source was written. A source from before the last
+   * Thursday, 00:00 UTC, needs this or `afterEpoch`, unless `copy` or `wait: false` is set.
    */
   readonly afterToken?: bigint | string | undefined;
   /**

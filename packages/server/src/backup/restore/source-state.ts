@@ -20,6 +20,8 @@ export interface Source {
   readonly keepsSessions?: boolean;
   /** The highest epoch found in the source, including the part that is not restored. */
   readonly epochMax: number;
+  /** When a backup was saved, which in a quiet cluster is long after its last write. */
+  readonly savedAtMs?: number;
   /**
    * This and the next three fields describe the old cluster. Each is empty or 0 if the source does
    * not record it.

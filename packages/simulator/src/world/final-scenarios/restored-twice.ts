@@ -1,4 +1,4 @@
-import { restoreEpoch } from '@zkl/server/testing';
+import { hasClockGrown, restoreEpoch } from '@zkl/server/testing';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
 import type { Events } from '../../shared/drive-event-loop.js';
 import { asClient, UNCHECKED, write, type ScenarioContext } from './final-scenario.js';
@@ -23,7 +23,7 @@ interface Survivor {
  * 2. The cluster is restored from the first server. It serves, and elects a few leaders.
  * 3. It is restored again from a server with the later writes, which knows nothing of step 2.
  *
- * The operator passes `--after-epoch` only if the runbook demands it: when the week has changed.
+ * The operator passes `--after-epoch` only if the restore asks for it.
  */
 export function* restoreTwice(scenario: ScenarioContext): Events {
   const { servers, random } = scenario;
@@ -45,7 +45,8 @@ export function* restoreTwice(scenario: ScenarioContext): Events {
 
   const nowMs = firstMs + random.pick(BETWEEN_MS);
   worse.kill();
-  yield* restore(scenario, second, third, { nowMs, afterEpoch: nowMs < WEEK_MS ? 0 : Number(tokens.at(-1)! >> 32n) });
+  const afterEpoch = hasClockGrown(firstMs, nowMs) ? 0 : Number(tokens.at(-1)! >> 32n);
+  yield* restore(scenario, second, third, { nowMs, afterEpoch });
   tokens.push(yield* asClient(scenario, (client) => write(client, 1, 'second')));
   scenario.count('restored twice');
   if (tokens.every((token, at) => at === 0 || token > tokens[at - 1]!)) return;
