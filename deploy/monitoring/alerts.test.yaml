@@ -242,14 +242,15 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, cluster_id: ill, server_id: '1' }
             exp_annotations:
-              summary: 'ill: the disk of server 1 is full'
+              summary: 'ill: server 1 cannot store writes'
               <<: &ZklWritesRefused
                 runbook_url: docs/operating/problems.md#zklwritesrefused
                 description: >-
-                  Free some space on the disk of the data directory, more than
-                  limits.logSegmentBytes (16 MiB by default), or enlarge it. The server then
-                  recovers by itself. Never delete log segments or snapshots. If df shows free
-                  space, the inodes (df -i) or a quota are used up. `zkl status` shows the details.
+                  Unless ZklDataDirectoryLost is reported too, free some space on the disk of the
+                  data directory, more than limits.logSegmentBytes (16 MiB by default), or enlarge
+                  it. The server then recovers by itself. Never delete log segments or snapshots. If
+                  df shows free space, the inodes (df -i) or a quota are used up. `zkl status` shows
+                  the details.
       - eval_time: 0m
         alertname: ZklDataDirectoryLost
         exp_alerts:
@@ -259,7 +260,7 @@ tests:
               runbook_url: docs/operating/problems.md#zkldatadirectorylost
               description: >-
                 Do not restart any server yet. Run `zkl backup save rescue.zklb` now: the server
-                sends its data from memory, but exits when it needs its next file. If the directory
+                sends its data from memory, and stores no more writes. If the directory
                 was only moved or unmounted, put it back. Otherwise restart this server with an
                 empty one and --initial-cluster-state existing, if a majority of the voters still
                 has theirs. If not, restore that backup: see `zkl-server restore --help`. `zkl

@@ -65,7 +65,7 @@ groups:
           summary: '{{ $labels.cluster_id }}: server {{ $labels.server_id }} has lost its data directory'
           description: >-
             Do not restart any server yet. Run `zkl backup save rescue.zklb` now: the server sends
-            its data from memory, but exits when it needs its next file. If the directory was only
+            its data from memory, and stores no more writes. If the directory was only
             moved or unmounted, put it back. Otherwise restart this server with an empty one and
             --initial-cluster-state existing, if a majority of the voters still has theirs. If not,
             restore that backup: see `zkl-server restore --help`. `zkl status` shows the details.
@@ -74,12 +74,12 @@ groups:
         expr: zkl_writes_refused == 1
         labels: { severity: critical }
         annotations:
-          summary: '{{ $labels.cluster_id }}: the disk of server {{ $labels.server_id }} is full'
+          summary: '{{ $labels.cluster_id }}: server {{ $labels.server_id }} cannot store writes'
           description: >-
-            Free some space on the disk of the data directory, more than limits.logSegmentBytes (16
-            MiB by default), or enlarge it. The server then recovers by itself. Never delete log
-            segments or snapshots. If df shows free space, the inodes (df -i) or a quota are used
-            up. `zkl status` shows the details.
+            Unless ZklDataDirectoryLost is reported too, free some space on the disk of the data
+            directory, more than limits.logSegmentBytes (16 MiB by default), or enlarge it. The
+            server then recovers by itself. Never delete log segments or snapshots. If df shows free
+            space, the inodes (df -i) or a quota are used up. `zkl status` shows the details.
           runbook_url: 'docs/operating/problems.md#zklwritesrefused'
       - alert: ZklDiskFillsUp
         expr: zkl_disk_free_bytes / zkl_disk_size_bytes < 0.2

@@ -105,8 +105,14 @@ export const DRILLS: Record<ProblemName, (site: DrillSite) => Promise<Incident>>
       (await client.cluster.statusAll()).every((report) => report.kind === 'ok' && report.status.snapshotZxid > 0n);
     await until('snapshots', hasSnapshots);
     for (const id of site.cluster.ids) await site.restart(id).then(() => site.wait());
+    await client.put('/new', 'before the accident');
     for (const id of site.cluster.ids) await rm(site.cluster.path(id), { recursive: true });
-    await client.put('/new', 'after the accident');
+    await until('a write that is not acknowledged', () =>
+      client.put('/late', '', { timeoutMs: 2_000 }).then(
+        () => false,
+        () => true,
+      ),
+    );
     return {
       expected: { message: /the data directory .* has been deleted/ },
       repair: async (problem) => {
@@ -120,7 +126,7 @@ export const DRILLS: Record<ProblemName, (site: DrillSite) => Promise<Incident>>
         for (const id of site.cluster.ids) site.start(id, '--initial-cluster-state', 'existing');
         await site.wait();
         const restored = site.client();
-        expect((await restored.get('/new')).text()).toBe('after the accident');
+        expect((await restored.get('/new')).text()).toBe('before the accident');
         expect(await restored.exists('/old')).toMatchObject({ numChildren: 30 });
       },
     };

@@ -225,8 +225,11 @@ it('reports a deleted data directory, and saves a backup without it', { tags: 'p
   await run('put', '/a', '1');
   await run('backup', 'save', '--fresh', file);
   expect(await metric()).toBe('0');
-  await fs.rm(dataFolder, { recursive: true });
   await run('put', '/b', '2');
+  await fs.rm(dataFolder, { recursive: true });
+  const put = async () => (await run('put', '/c', '3', '--timeout', '1000')).stderr;
+  await expect.poll(put, { timeout: 30_000 }).toContain('data directory is lost');
+  expect(await run('get', '/b')).toMatchObject({ code: 0 });
   expect(await metric()).toBe('1');
   expect((await run('status', '--check')).stdout).toContain('ZklDataDirectoryLost (critical)');
   for (const flags of [[], ['--fresh']]) {

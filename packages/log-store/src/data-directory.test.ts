@@ -4,9 +4,11 @@ import { readdirSync } from 'node:fs';
 import fsp, { chmod, cp, mkdir, mkdtemp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import type { Zxid } from '@zkl/consensus';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { segmentName, snapshotName } from './base/format.js';
 import { openDataFolder, readServerId, refuseUnfinishedRestore } from './data-directory.js';
+import type { FileLogStore } from './file-log-store.js';
 import { failOnce, replace, systemError } from './testing/stub-node-builtins.js';
 
 let root: string;
@@ -264,11 +266,67 @@ describe('openDataFolder', () => {
   });
 });
 
+const moveAway = () => rename(directory, `${directory}-old`);
+const replaceByCopy = async () => {
+  await moveAway();
+  await cp(`${directory}-old`, directory, { recursive: true, filter: (path) => !path.includes('lock') });
+};
+
+describe('a store whose directory is lost', { tags: 'posix' }, () => {
+  const LOST = { code: 'DISK_FULL', message: expect.stringContaining('deleted, moved or replaced') as unknown };
+  const entry = (bytes = 1) => [new Uint8Array(bytes)];
+  let store: FileLogStore;
+  let zxid: Zxid;
+  beforeEach(async () => {
+    vi.useFakeTimers({ toFake: ['performance'] });
+    store = await openDataFolder(directory, self);
+    await store.open();
+    zxid = await store.append(entry());
+  });
+  afterEach(() => store.close().finally(() => vi.useRealTimers()));
+
+  it.each([moveAway, replaceByCopy])('stores nothing after a second, until it is back: %o', async (accident) => {
+    await accident();
+    vi.advanceTimersByTime(1_000);
+    await expect(store.append(entry())).rejects.toMatchObject(LOST);
+    await expect(store.append(entry())).rejects.toMatchObject(LOST);
+    await expect(store.saveSnapshot(zxid, [])).rejects.toMatchObject(LOST);
+    expect((await readdir(root, { recursive: true })).join()).not.toContain('snapshot');
+    await rm(directory, { recursive: true, force: true });
+    await rename(`${directory}-old`, directory);
+    expect(await store.append(entry())).toEqual({ ...zxid, counter: zxid.counter + 1 });
+    await store.saveSnapshot(zxid, []);
+  });
+
+  it.each([5_000, 50_000])('does not fail if writes of %i bytes need a segment in that second', async (bytes) => {
+    await store.append(entry(5_000));
+    await vi.waitUntil(() => readdirSync(directory).filter((name) => /^log.*zkl$/.test(name)).length === 2);
+    await moveAway();
+    await expect(store.append(entry(bytes))).rejects.toMatchObject(LOST);
+    await rename(`${directory}-old`, directory);
+    await store.append(entry(bytes));
+  });
+
+  it('does not fail if it is saving a snapshot at that moment', async () => {
+    async function* chunks() {
+      yield new Uint8Array(1);
+      await moveAway();
+    }
+    await expect(store.saveSnapshot(zxid, chunks())).rejects.toMatchObject(LOST);
+    await expect(store.append(entry())).rejects.toMatchObject(LOST);
+    await rename(`${directory}-old`, directory);
+    await store.saveSnapshot(zxid, []);
+  });
+
+  it('looks once a second, and keeps writing if it cannot tell', async () => {
+    const stat = vi.fn(() => Promise.reject(systemError('EIO')));
+    replace(fsp, 'stat', stat);
+    for (let writes = 0; writes < 5; writes++) await store.append(entry()).then(() => vi.advanceTimersByTime(500));
+    expect(stat).toHaveBeenCalledTimes(2);
+  });
+});
+
 describe('findMissingFiles', { tags: 'posix' }, () => {
-  const replaceByCopy = async () => {
-    await rename(directory, `${directory}-old`);
-    await cp(`${directory}-old`, directory, { recursive: true, filter: (path) => !path.includes('lock') });
-  };
   const removeFirst = async (pattern: RegExp) =>
     rm(
       join(

@@ -34,7 +34,15 @@ import { hasForeignRecord } from './log/record.js';
 import { DamageMarker } from './directory/damage-marker.js';
 import { BlockCache } from './log/block-cache.js';
 import { EpochMarks } from './log/epoch-leader-tracker.js';
-import { diskError, invariant, isDiskFull, isStoreFailure, LogStoreError, refuse } from './base/errors.js';
+import {
+  directoryLost,
+  diskError,
+  invariant,
+  isDiskFull,
+  isStoreFailure,
+  LogStoreError,
+  refuse,
+} from './base/errors.js';
 import { DirectoryFormat } from './directory/directory-format.js';
 import { FORMAT_OF_MEMBERS } from './base/format.js';
 import { HardStateFile } from './directory/hard-state-file.js';
@@ -44,7 +52,7 @@ import { LogWriter, type WritePlan } from './log/log-writer.js';
 import { Mutex } from './base/mutex.js';
 import { isNodeDisk } from './disk/node-disk.js';
 import { nudgeThreadPool } from './disk/nudge-thread-pool.js';
-import { describeMissingFiles, fingerprintOf } from './directory/detect-replaced-files.js';
+import { describeMissingFiles, fingerprintOf, isReplaced } from './directory/detect-replaced-files.js';
 import { Notes } from './directory/metadata-entries-file.js';
 import { type FileLogStoreOptions, settingsOf, type StoreSettings } from './options.js';
 import { recoverDirectory, type Recovery } from './directory/recovery.js';
@@ -56,6 +64,9 @@ import { UnfinishedSnapshots } from './snapshot/unfinished-snapshots.js';
 import { type DirectoryScan, scanDirectory } from './directory/directory-scan.js';
 
 type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
+
+/** How often writes check that the directory is still there. */
+const DIRECTORY_CHECK_MS = 1_000;
 
 /** The components that exist only while the store is open. */
 interface Parts {
@@ -80,7 +91,8 @@ interface Parts {
  * usable. Bytes are copied in both directions, unless `reuseBuffers` is set.
  *
  * Errors: a `write` that needs a new segment on a full disk rejects with DISK_FULL before anything
- * is written, and may be retried. Truncations and hard state updates still succeed then. Every
+ * is written, and may be retried. Truncations and hard state updates still succeed then. Within a
+ * second, all writes get DISK_FULL too if the directory is deleted, moved or replaced. Every
  * other disk error is DISK_FAILED, after which the store accepts no more writes: it is unknown what
  * reached the disk, and a retry could report success for data that was lost. The same
  * holds after TOO_MANY_OPEN_FILES.
@@ -102,6 +114,7 @@ export class FileLogStore implements LogStore {
   #parts: Parts | undefined;
   /** Set once a store on a real disk is open. */
   #fingerprint: string | undefined;
+  #checkDirectoryAtMs = Infinity;
   #opening: Promise<RecoveredLog> | undefined;
   #closing: Promise<void> | undefined;
   #failure: Error | undefined;
@@ -163,7 +176,7 @@ export class FileLogStore implements LogStore {
     const unreadable = await this.#notes.open();
     if (unreadable !== undefined) onNotice(unreadable);
     await this.#format.open();
-    if (isNodeDisk(disk)) this.#fingerprint = await fingerprintOf(directory);
+    if (isNodeDisk(disk)) [this.#fingerprint, this.#checkDirectoryAtMs] = [await fingerprintOf(directory), 0];
     return this.#report(scan, recovery);
   }
 
@@ -264,18 +277,31 @@ export class FileLogStore implements LogStore {
     this.#isTruncating = write.truncateTo !== undefined;
     this.#writeStartedMs = performance.now();
     try {
+      if (this.#writeStartedMs >= this.#checkDirectoryAtMs) await this.#requireDirectory();
       const truncateTo = write.truncateTo && (await this.#checkTruncation(parts, write.truncateTo));
       refuse(chainOfBlocksFault(write.blocks, truncateTo ?? this.#map.last));
       const hasMembers = write.blocks.some(({ members }) => members !== undefined);
       if (hasMembers && this.format < FORMAT_OF_MEMBERS) await this.raiseFormat(FORMAT_OF_MEMBERS);
       let plan = this.#plan(parts.writer, write.blocks, truncateTo);
-      if (plan instanceof Promise) plan = await plan;
+      if (plan instanceof Promise) {
+        plan = await plan;
+        // The write opens another segment, and a failure to do so would be fatal.
+        if (this.#fingerprint !== undefined) await this.#requireDirectory();
+      }
       await this.#runOrFailStore('writing the log', () => this.#commit(parts, plan, write, truncateTo));
       if (write.blocks.length > 0) this.#settings.onSynced(this.pendingWriteMs);
     } finally {
       this.#isWriting = false;
       this.#isTruncating = false;
     }
+  }
+
+  /** Writes to an open file succeed even after its directory is gone, but no start finds them. */
+  async #requireDirectory(): Promise<void> {
+    const { folder } = this.#settings;
+    const isLost = await isReplaced(folder, this.#fingerprint!);
+    this.#checkDirectoryAtMs = isLost ? 0 : performance.now() + DIRECTORY_CHECK_MS;
+    if (isLost) throw directoryLost(folder);
   }
 
   /** Reserves space for the write, so that a full disk is detected before anything is written. */
@@ -410,11 +436,13 @@ export class FileLogStore implements LogStore {
     this.#saving = saving;
     try {
       check();
+      if (this.#fingerprint !== undefined) await this.#requireDirectory();
       // Recovery would reject a snapshot that starts with a malformed member list.
       const checked = observePrefix(zxid, chunks, () => undefined);
-      const pending = await this.#failOnDiskError(
-        snapshots.write(zxid, checked, check, () => Promise.resolve({ origin, position })),
-      );
+      let written = snapshots.write(zxid, checked, check, () => Promise.resolve({ origin, position }));
+      // A missing file would be fatal, and this process may have the only copy of the data.
+      if (this.#fingerprint !== undefined) written = written.finally(() => this.#requireDirectory());
+      const pending = await this.#failOnDiskError(written);
       await this.#fileMutex.run(async () => {
         saving.overtaken ||= this.#closed;
         if (saving.overtaken) return snapshots.discard(pending);

@@ -133,7 +133,10 @@ export const ERROR_CODES = {
     0,
     'This server has a different cluster UUID than the client expects: check whether the address belongs to another cluster, or the cluster was restored or recreated.',
   ),
-  DISK_FULL: retryable(0, "The server's disk is full: free some space; reads still work."),
+  DISK_FULL: retryable(
+    0,
+    "The server's disk is full, or its data directory is lost: see `zkl status` before any restart. Reads still work.",
+  ),
   MEMORY_FULL: rejected(
     0,
     'The servers have no memory left for more data: delete data (`zkl du` and `zkl find` show where it is), or give them more memory; reads still work.',

@@ -199,7 +199,7 @@ it('announces a full disk, and completes the write when there is space again', a
   leader.write();
   write.mockRestore();
   expect(await leader.after(50)).toBe('diskFull, applied');
-  expect(announced).toEqual([undefined, 'the disk is full', undefined]);
+  expect(announced).toEqual([undefined, expect.stringContaining('the disk is full'), undefined]);
 });
 
 it('announces a change of any field that its listeners rely on', () => {

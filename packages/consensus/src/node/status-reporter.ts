@@ -70,7 +70,7 @@ export class StatusReporter {
       epoch: status.epoch,
       leader: this.#source.isAlive() ? status.leader : undefined,
       standing: core?.standing ?? 'fresh',
-      writesRefused: this.#source.isDiskFull() ? 'the disk is full' : undefined,
+      writesRefused: this.#source.isDiskFull() ? 'the disk is full, or the data directory is lost' : undefined,
       snapshotsRefused: this.#source.snapshots.isOutOfSpace ? 'the disk is full' : undefined,
       withdrawn: core?.withdrawn,
       leadsWithoutDisk: core?.leadsWithoutDisk,

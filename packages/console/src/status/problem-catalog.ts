@@ -20,7 +20,7 @@ export const PROBLEMS = {
     'First check the addresses: if one of your endpoints belongs to another cluster, such as staging, remove it and change nothing on the servers. Only if all these servers should form one cluster, decide which has the right data. Stop the other servers, move their data directories away, and start them with the members of that cluster and --initial-cluster-state existing.',
   ),
   ZklDataDirectoryLost: critical(
-    'Do not restart any server yet. Run `zkl backup save rescue.zklb` now: the server sends its data from memory, but exits when it needs its next file. If the directory was only moved or unmounted, put it back. Otherwise restart this server with an empty one and --initial-cluster-state existing, if a majority of the voters still has theirs. If not, restore that backup: see `zkl-server restore --help`.',
+    'Do not restart any server yet. Run `zkl backup save rescue.zklb` now: the server sends its data from memory, and stores no more writes. If the directory was only moved or unmounted, put it back. Otherwise restart this server with an empty one and --initial-cluster-state existing, if a majority of the voters still has theirs. If not, restore that backup: see `zkl-server restore --help`.',
   ),
   ZklNoLeader: critical(
     'Start the servers that are down, with their data directories. If they are running, look for still_not_serving in their logs, and repair the network between them. If a majority of the data directories is lost, see `zkl-server restore --help`.',
@@ -29,7 +29,7 @@ export const PROBLEMS = {
     'Start every server that is down, with its data: a majority then repairs the server that differs. If the problem lasts with all servers up, keep copies of all data directories, and report a bug.',
   ),
   ZklWritesRefused: critical(
-    'Free some space on the disk of the data directory, more than limits.logSegmentBytes (16 MiB by default), or enlarge it. The server then recovers by itself. Never delete log segments or snapshots. If df shows free space, the inodes (df -i) or a quota are used up.',
+    'Unless ZklDataDirectoryLost is reported too, free some space on the disk of the data directory, more than limits.logSegmentBytes (16 MiB by default), or enlarge it. The server then recovers by itself. Never delete log segments or snapshots. If df shows free space, the inodes (df -i) or a quota are used up.',
   ),
   ZklDiskHangs: critical(
     'Check the volume of the data directory and the kernel log of that machine. The server recovers by itself once the write ends. If the disk has failed, replace it, and start the server with an empty data directory while the others serve.',

@@ -99,6 +99,11 @@ export function systemCodeOf(error: unknown): string | undefined {
 /** The system error codes for a full disk and for an exhausted disk quota. */
 export const DISK_FULL_CODES: ReadonlySet<string> = new Set(['ENOSPC', 'EDQUOT']);
 
+/** It has the code of a full disk, because the caller does the same: keep the data, and retry. */
+export function directoryLost(directory: string): LogStoreError {
+  return new LogStoreError('DISK_FULL', `Nothing was written: ${directory} has been deleted, moved or replaced.`);
+}
+
 /** What to do after the system errors that a setting of the host causes, on an intact disk. */
 const DISK_ADVICE: ReadonlyMap<string, string> = new Map([
   ['EACCES', "let the server's user write to the data directory and its files"],

@@ -15,6 +15,14 @@ export async function fingerprintOf(directory: string): Promise<string> {
   return `${dev}:${ino}`;
 }
 
+/** Whether the path certainly no longer leads to the directory with this fingerprint. */
+export function isReplaced(directory: string, fingerprint: string): Promise<boolean> {
+  return fingerprintOf(directory).then(
+    (found) => found !== fingerprint,
+    (error: unknown) => GONE.has(systemCodeOf(error)),
+  );
+}
+
 /**
  * Says in a sentence why the directory no longer has these files, or returns undefined if it does.
  * Rejects if that cannot be found out.

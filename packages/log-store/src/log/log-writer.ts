@@ -1,7 +1,7 @@
 import type { Block, Zxid } from '@zkl/consensus';
 import { alignUp } from '../base/bytes.js';
 import type { Disk, DiskFile } from '../disk/disk.js';
-import { diskError, invariant, isDiskFull } from '../base/errors.js';
+import { directoryLost, diskError, invariant, isDiskFull, systemCodeOf } from '../base/errors.js';
 import { CONTROL_RESERVE_BYTES, FRAME_HEADER_BYTES, SEGMENT_HEADER_BYTES } from '../base/format.js';
 import { bodyThatFits, encodeFrame, frameBytes, nextFrameAt } from './frame.js';
 import { PreallocationPacer } from './preallocation-pacer.js';
@@ -275,6 +275,7 @@ async function makeSegment(
   try {
     return await createSegment(options.disk, options.folder, header, pace);
   } catch (error) {
+    if (systemCodeOf(error) === 'ENOENT') throw directoryLost(options.folder);
     throw diskError('allocating the next log segment', error);
   }
 }

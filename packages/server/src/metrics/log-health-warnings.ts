@@ -140,16 +140,13 @@ export class Conditions {
       const { logger, dataFolder } = this.#options;
       logger.error(
         { event: 'disk_full', dataFolder },
-        `the disk of ${dataFolder} is full: this server cannot store writes; free some space, and it recovers automatically. Never remove log files`,
+        `the disk of ${dataFolder} is full, or that directory is lost: this server cannot store writes; free some space or put it back, and it recovers automatically. Never remove log files, and see "zkl status" before any restart`,
       );
     } else if (this.#isFull) {
       this.#diskTimer ??= setTimeout(() => {
         this.#diskTimer = undefined;
         this.#isFull = false;
-        this.#options.logger.info(
-          { event: 'disk_has_room' },
-          'the disk has free space again: this server accepts writes',
-        );
+        this.#options.logger.info({ event: 'disk_has_room' }, 'this server can store writes again');
       }, DISK_RECOVERY_MS).unref();
     }
   }

@@ -10,5 +10,5 @@ export function diskFailureOf({ withdrawn, waitsForDisk, writesRefused }: DiskSt
   if (withdrawn === undefined && waitsForDisk !== true) return undefined;
   return writesRefused === undefined
     ? 'this server cannot write its log, because its disk hangs or is too slow; it serves clients again once the disk recovers'
-    : 'this server cannot write its log, because its disk is full; it serves clients again once there is space';
+    : 'this server cannot write its log, because its disk is full or its data directory is lost; it serves clients again once it can write';
 }
