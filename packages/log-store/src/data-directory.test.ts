@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync } from 'node:fs';
 import fsp, { chmod, cp, mkdir, mkdtemp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Zxid } from '@zkl/consensus';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
@@ -263,6 +263,30 @@ describe('openDataFolder', () => {
     const store = await openDataFolder(directory, self);
     expect((await store.open()).damage).toBeUndefined();
     await store.close();
+  });
+});
+
+describe('a lock file that was not released', () => {
+  async function startAfter(host: string | undefined, type: number) {
+    await writeFile(join(root, 'lock'), JSON.stringify({ pid: 2 ** 30, started: '1', host }));
+    replace(fsp, 'statfs', () => Promise.resolve({ type }));
+    return refusal(root, self);
+  }
+
+  it.each([0x6969, 0xfe534d42, 0xff534d42])("refuses another machine's on the network file system %i", async (type) => {
+    const message: unknown = expect.stringMatching(/in use on db2: .* delete .*lock/);
+    expect(await startAfter('db2', type)).toMatchObject({ code: 'FOLDER_IN_USE', message });
+    expect(await readdir(root)).toEqual(['lock']);
+    await rm(join(root, 'lock'));
+    expect(await refusal(root, self)).toBe('opened');
+  });
+
+  it.each([
+    ["this machine's on NFS", hostname(), 0x6969],
+    ['one without a host on NFS', undefined, 0x6969],
+    ["an earlier container's on ext4", 'db2', 0xef53],
+  ])('replaces %s', async (_, host, type) => {
+    expect(await startAfter(host, type)).toBe('opened');
   });
 });
 

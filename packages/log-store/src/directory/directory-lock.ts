@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { readFile, rm, stat, writeFile } from 'node:fs/promises';
+import { readFile, rm, stat, statfs, writeFile } from 'node:fs/promises';
 import { createServer, type Server } from 'node:net';
 import { hostname } from 'node:os';
 import { LogStoreError, DISK_FULL_CODES, systemCodeOf } from '../base/errors.js';
@@ -55,6 +55,22 @@ export async function lockFolder(directory: string): Promise<FolderLock> {
       await closed(name);
     },
   };
+}
+
+/** The `statfs` types of NFS, SMB2 and CIFS on Linux. */
+const NETWORK_TYPES: ReadonlySet<number> = new Set([0x6969, 0xfe534d42, 0xff534d42]);
+
+/**
+ * A lock socket of another machine looks dead, so only the lock file tells of its holder. Call this
+ * before `lockFolder`, which removes both.
+ */
+export async function refuseRemoteHolder(directory: string): Promise<void> {
+  const host = (await readHolder(directory))?.host;
+  if (host === undefined || host === hostname() || !NETWORK_TYPES.has((await statfs(directory)).type)) return;
+  throw new LogStoreError(
+    'FOLDER_IN_USE',
+    `The data directory ${directory} is on a network file system, and in use on ${host}: stop that server first. If it has crashed, delete ${directory}/${LOCK_FILE}.`,
+  );
 }
 
 /**
