@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { chmodSync, readdirSync, statSync } from 'node:fs';
+import { chmodSync, mkdirSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
@@ -32,15 +32,31 @@ test.for([
   for (const name of made) expect(modeOf(join(root, name))).toBe(0o700);
 });
 
-test("the user's own directory gets no .gitignore, and a note for a secret that git would commit", async () => {
+test("the user's own directory gets no .gitignore, but git ignores each secret that is named there", async () => {
   const { root, untracked } = await newRepository();
   for (const words of [
     ['auth', 'token', 'app', '--out', join(root, 'app.token')],
     ['cert', 'ca', '--out', root],
+    ['backup', 'save', join(root, 'a.zklb')],
   ])
-    expect((await site.run(words)).stderr).toContain('make sure that git ignores it');
-  expect(untracked()).toBe('app.token\nca.key\nca.pem\n');
+    expect((await site.run(words)).stderr).toContain('was added to .git/info/exclude');
+  expect(untracked()).toBe('ca.pem\n');
+  expect((await site.run(['auth', 'token', 'app'])).code).toBe(0);
+  expect((await site.run(['backup', 'save', root])).stderr).not.toContain('git');
 });
+
+test.for(['server db1.example', 'client app', 'cluster db1.example'])(
+  'git ignores the secrets of `cert %s` in a directory of the user',
+  async (command) => {
+    const { root, untracked } = await newRepository();
+    const [authority, out] = [join(root, 'authority'), join(root, 'out')];
+    for (const directory of [authority, out]) mkdirSync(directory);
+    await site.run(['cert', 'ca', '--out', authority]);
+    const { code } = await site.run(['cert', ...command.split(' '), '--out', out, '--authority', authority]);
+    expect(code).toBe(0);
+    expect(untracked()).toMatch(/^authority\/ca.pem\n(?:out\/.*\.(?:pem|yaml)\n)+$/);
+  },
+);
 
 test('--keep neither counts nor removes the .gitignore', async () => {
   const directory = `${await site.files({})}/backups/`;

@@ -3,6 +3,7 @@ import type { FollowEvent, VerifiedRange } from '@zkl/server/backup';
 import { showLines } from '../../output/format-value.js';
 import { CommandError, EXIT_FAILED, UsageError } from '../../output/explain-error.js';
 import type { Output } from '../../output/output.js';
+import { hideFromGit } from '../../secrets/hide-from-git.js';
 import { formatZxid, hexZxid } from '../../base/format-zxid.js';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
 import type { OptionValues } from '../../framework/option-values.js';
@@ -108,6 +109,8 @@ async function save(context: Context, target: string, given: OptionValues<typeof
     : saveBackup(client, target, options));
   if (target === '-') output.note(describeSaved(saved));
   else output.answer({ command: 'backup save', ...saved, zxid: hexZxid(saved.zxid) }, () => describeSaved(saved));
+  // In a directory, each run would add a pattern.
+  if (saved.path === target) await hideFromGit(output, target);
   if (given.fresh === true && saved.hasLog) {
     output.note(
       `Server ${saved.serverId} could not take a snapshot, so the file also contains log entries. Check the disk of that server.`,

@@ -3,7 +3,7 @@ import type { Identity } from '@zkl/client-sdk';
 import { showLines } from '../../output/format-value.js';
 import { CommandError, UsageError } from '../../output/explain-error.js';
 import { newToken } from '../../secrets/new-token.js';
-import { warnIfInGit } from '../../secrets/warn-if-in-git.js';
+import { hideFromGit } from '../../secrets/hide-from-git.js';
 import { type CommandSpec, defineCommand } from '../../framework/command.js';
 import { callOptions, type Context } from '../../framework/context.js';
 
@@ -53,7 +53,7 @@ export const authCommands: readonly CommandSpec[] = [
         { command: 'auth token', caller, hash, line, ...(file === undefined ? { token } : { file }) },
         () => `${where}\nPut this line under "callers:" in the policy:\n  ${line}`,
       );
-      if (file !== undefined) warnIfInGit(output, file);
+      if (file !== undefined) await hideFromGit(output, file);
     },
   }),
 ];

@@ -12,7 +12,7 @@ import { TLS_DIRECTORY } from '../../local-cluster/config/cluster-tls.js';
 import { escapeName } from '../../output/format-value.js';
 import { UsageError } from '../../output/explain-error.js';
 import { renewClusterCertificate, writeClusterSecrets } from '../../secrets/cluster-secrets.js';
-import { warnIfInGit } from '../../secrets/warn-if-in-git.js';
+import { hideFromGit } from '../../secrets/hide-from-git.js';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
 import type { OptionValues } from '../../framework/option-values.js';
 import type { Context } from '../../framework/context.js';
@@ -54,7 +54,7 @@ export const certCommands: readonly CommandSpec[] = [
       const files = await writeAuthority(writeOptionsOf(options));
       output.answer({ command: 'cert ca', ...files }, () => wrote(files));
       output.note('keep ca.key secret: it can sign a certificate for any identity, and servers do not need it');
-      warnIfInGit(output, files.keyFile);
+      await hideFromGit(output, files.keyFile);
     },
   }),
   defineCommand({
@@ -70,7 +70,7 @@ export const certCommands: readonly CommandSpec[] = [
       context.output.answer({ command: 'cert server', ...files, caFile: authority.certFile }, () =>
         wrote(files, authority),
       );
-      warnIfInGit(context.output, files.keyFile);
+      await hideFromGit(context.output, files.keyFile);
     },
   }),
   defineCommand({
@@ -93,7 +93,7 @@ export const certCommands: readonly CommandSpec[] = [
         { command: 'cert client', ...files, caFile: authority.certFile, line },
         () => `${wrote(files, authority)}\nadd this line under "callers:" in the policy:\n  ${line}`,
       );
-      warnIfInGit(context.output, files.keyFile);
+      await hideFromGit(context.output, files.keyFile);
     },
   }),
   defineCommand({
@@ -136,7 +136,8 @@ export const certCommands: readonly CommandSpec[] = [
       output.note(
         `keep ${authorityKeyFile} for --renew, and away from the servers: it can sign a certificate for any identity`,
       );
-      warnIfInGit(output, resolve(directory, 'server.key'), authorityKeyFile);
+      const secrets = files.filter((name) => !/\.(?:pem|yaml)$/.test(name)).map((name) => resolve(directory, name));
+      await hideFromGit(output, ...secrets, authorityKeyFile);
     },
   }),
   {
