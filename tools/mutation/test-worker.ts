@@ -32,7 +32,10 @@ interface Child {
 }
 
 const RUNNER = join(import.meta.dirname, 'runner.ts');
-const LOAD_TIMEOUT_MS = 600_000;
+/** The first job of a process also builds and loads the packages. */
+const FIRST_LOAD_TIMEOUT_MS = 600_000;
+/** An earlier mutant can leave a loop behind, which keeps the next job from starting. */
+const LOAD_TIMEOUT_MS = 20_000;
 const CLEANUP_TIMEOUT_MS = 1_000;
 /** Failed tests leave servers and timers behind, which slow a process down. */
 const FAILURES_MAX = 60;
@@ -80,6 +83,7 @@ export class TestWorker {
   /** @param timeoutMs - How long the job may make no progress, without the waits for a CPU. */
   async run(job: Job, timeoutMs: number): Promise<Outcome> {
     if (this.#child?.socket.destroyed === true || this.#failures >= FAILURES_MAX) await this.reset();
+    const loadTimeoutMs = this.#child === undefined ? FIRST_LOAD_TIMEOUT_MS : LOAD_TIMEOUT_MS;
     const { pid, socket, lines } = (this.#child ??= await this.#spawn());
     const send = (request: Request): boolean => socket.write(`${JSON.stringify(request)}\n`);
     const now = processClock(pid);
@@ -88,7 +92,7 @@ export class TestWorker {
     const fail = (isTimeout: boolean, test = [...running.keys()][0] ?? outcome.passed.at(-1)?.name): void => {
       outcome.failure ??= { test, isTimeout };
     };
-    let deadlineMs = now() + LOAD_TIMEOUT_MS;
+    let deadlineMs = now() + loadTimeoutMs;
     let isAborted = false;
     let watchdog: NodeJS.Timeout | undefined;
 
