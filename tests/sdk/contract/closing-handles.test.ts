@@ -95,6 +95,22 @@ describe('close', () => {
     await eventually('close', Promise.all([client.close(), held.release()]));
   });
 
+  it("inside a function waits for the handles of other code, but not for the function's own", async () => {
+    const client = fixture.client({ drainTimeoutMs: NEVER_MS });
+    const session = await client.session();
+    const other = await new Lock(session, '/other').acquire();
+    const onClosed = vi.fn();
+    const running = withLock(client, '/a', async () => {
+      await using _ = await new Lock(session, '/own').acquire();
+      await client.close().then(onClosed);
+    });
+    await until(() => other.signal.aborted);
+    await client.put('/saved', '');
+    expect(onClosed).not.toHaveBeenCalled();
+    await other.release();
+    await eventually('the function', running);
+  });
+
   it('of an embedded server keeps it serving until the release', async () => {
     const own = fixture.use(await Cluster.start(1));
     const server = own.servers.get(1)!;

@@ -1,5 +1,15 @@
 /** The rules of a semaphore, and what each of its steps does when something intervenes. */
-import { Lock, MultiLock, Semaphore, withLock, withPermit, ZklError, type Client, type Session } from '@zkl/client-sdk';
+import {
+  Lock,
+  MultiLock,
+  Semaphore,
+  withLock,
+  withPermit,
+  ZklError,
+  type Client,
+  type Session,
+  type Watch,
+} from '@zkl/client-sdk';
 import { describe, expect, vi } from 'vitest';
 import { withResolvers } from '../contract/fixture.js';
 import { sleep } from '../races/stopped-clock.js';
@@ -271,12 +281,33 @@ describe('the calls of a session', () => {
     expect(await Promise.all(states)).toEqual([expect.not.stringMatching(/^(ok|blocked)$/), 'ok']);
   });
 
-  test('get a permit although a quota has no space for their next entry', async ({ join, other, path }) => {
-    await other.create(`${path}/permits`, null, { parents: true });
-    await other.create(`${path}/queue`);
-    await other.setQuota(path, { countHard: 4 });
+  for (const [permits, next] of [
+    [1, 'entry'],
+    [2, 'permit'],
+  ] as const) {
+    test(`get a permit although a quota has no space for their next ${next}`, async ({ join, other, path }) => {
+      await other.create(`${path}/permits`, null, { parents: true });
+      await other.create(`${path}/queue`);
+      await other.setQuota(path, { countHard: 4 });
+      const session = await join().client.session();
+      const states = await Promise.all(times(2, () => stateOfAcquire(session, path, permits)));
+      expect(states).toEqual(['ok', 'QUOTA_EXCEEDED']);
+    });
+  }
+
+  test('join again if their entry is deleted, and leave no watch open', async ({ join, other, otherSession, path }) => {
+    const held = await acquire(otherSession, path, 1);
     const session = await join().client.session();
-    expect(await Promise.all(times(2, () => stateOfAcquire(session, path, 2)))).toEqual(['ok', 'QUOTA_EXCEEDED']);
+    const watches = vi.spyOn(session, 'watch');
+    const waiting = acquire(session, path, 1).then(nothing);
+    await settle();
+    await other.deleteRecursive(`${path}/queue`);
+    expect([await stateOf(waiting), await countOf(other, `${path}/queue`)]).toEqual(['blocked', 1]);
+    const open = watches.mock.results.map(({ value }) => value as Watch).filter(({ isCurrent }) => isCurrent);
+    // Those of the queue and of the permits, for the new entry.
+    expect(open).toHaveLength(2);
+    await held.release();
+    expect(await stateOf(waiting)).toBe('ok');
   });
 
   test('close their session if an exchange has an unknown outcome', async ({ join, otherSession, path }) => {
