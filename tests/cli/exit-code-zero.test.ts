@@ -4,9 +4,10 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { text } from 'node:stream/consumers';
-import { Schedules } from '@zkl/client-sdk';
-import { afterAll, afterEach, describe, expect, test } from 'vitest';
+import { Schedules, ZklError } from '@zkl/client-sdk';
+import { afterAll, afterEach, describe, expect, test, vi } from 'vitest';
 import { type Environment, main } from '../../packages/cli/src/main.js';
+import { ClusterAccess } from '../../packages/client-sdk/src/engine/cluster-access.js';
 import { Cleanup } from '../support/cleanup.js';
 import { storeJob } from '../support/stored-job.js';
 import { zkl } from './run-zkl.js';
@@ -20,7 +21,7 @@ afterEach(() => void (process.exitCode = undefined));
 
 const failure = (code: number, message: string) => ({ code, stderr: expect.stringContaining(message) as string });
 
-test('`status --check` fails for a problem, unless it is ignored', async () => {
+test('`status --check` fails for a problem that is not ignored, and if it could not look for one', async () => {
   await using own = new Cleanup();
   const { client, run } = await startSite(own);
   await client.put('/full/a', '');
@@ -38,6 +39,15 @@ test('`status --check` fails for a problem, unless it is ignored', async () => {
   const { names } = await check();
   expect(await check(...names.filter((name) => name !== 'ZklQuotaFull'))).toEqual({ code: 1, names: ['ZklQuotaFull'] });
   expect(await check(...names)).toEqual({ code: 0, names: [] });
+
+  // eslint-disable-next-line @typescript-eslint/unbound-method
+  const { ask } = ClusterAccess.prototype;
+  const timeout = new ZklError({ code: 'TIMEOUT', message: 'No reply', outcome: 'rejected' });
+  using asking = vi.spyOn(ClusterAccess.prototype, 'ask');
+  asking.mockImplementation(function (this: ClusterAccess, ...args) {
+    return args[1].method.name === 'CheckData' ? Promise.reject(timeout) : ask.apply(this, args);
+  });
+  expect(await check(...names)).toEqual({ code: 1, names: [] });
 });
 
 describe('`schedules --check`', () => {

@@ -1,8 +1,19 @@
 /** A command that would break a lock, repeat a run or lose a value refuses, and changes nothing. */
 import { join } from 'node:path';
-import { createClient, enqueue, fencedGet, fencedSet, Lock, schedule, Schedules, Semaphore } from '@zkl/client-sdk';
+import {
+  createClient,
+  enqueue,
+  fencedGet,
+  fencedSet,
+  Lock,
+  schedule,
+  Schedules,
+  Semaphore,
+  ZklError,
+} from '@zkl/client-sdk';
+import { Inspector } from '@zkl/client-sdk/inspect';
 import { Redlock } from '@zkl/redlock';
-import { afterAll, describe, expect, test } from 'vitest';
+import { afterAll, describe, expect, test, vi } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { startSite } from './transfer/transfer-site.js';
 
@@ -75,6 +86,16 @@ describe('a held lock', () => {
     const beside = await session.create(`${root}/lock/note`, null, { mode: 'ephemeral' });
     expect(await site.run(['rm', above.path, beside.path])).toMatchObject({ code: 0, stderr: '' });
     expect((await site.run(['rm', `${root}/lock`])).stderr).toContain('NOT_EMPTY');
+  });
+
+  test.for(['rm -r %', 'rm %/entry'])('is not ruled out if the search for it fails in `%s`', async (line) => {
+    const root = await site.tree({});
+    await using session = await client.session();
+    await session.create(`${root}/entry`, null, { mode: 'ephemeral' });
+    const failure = new ZklError({ code: 'TIMEOUT', message: 'No reply', outcome: 'rejected' });
+    using _ = vi.spyOn(Inspector.prototype, 'listLocks').mockRejectedValue(failure);
+    expect((await site.run(line.replace('%', root).split(' '))).code).toBe(1);
+    expect(await site.dump(root)).toEqual({ '.': null, entry: null });
   });
 
   test('stops nothing beside it, or after its release', async () => {

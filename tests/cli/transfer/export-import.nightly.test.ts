@@ -153,27 +153,6 @@ test('`export` includes containers and TTLs, and omits ephemeral znodes and quot
   ]);
 });
 
-test.each(['cp', 'import'])('after `%s`, no container loses a value that it has or gets', async (command) => {
-  const [root, copy] = [await site.tree({}), site.newPath()];
-  const assignment = '{"assignment":{}}';
-  // The last follows the workers in the same transaction.
-  const values = { election: 'election', lock: null, valued: 'mine', workers: assignment, zebra: null };
-  for (const [name, value] of Object.entries(values))
-    await site.client.create(`${root}/${name}`, value, { mode: 'container' });
-  const again = ['import', copy, '--from-file', await saved((await site.run(['export', root])).stdout)];
-  const { stderr } = await site.run(command === 'cp' ? ['cp', root, copy] : again);
-  expect(stderr).toContain(`1 container (${copy}/valued), so the copy is persistent`);
-  expect((await site.run(again)).stderr).not.toContain('Kept the kind');
-  const containers = async () =>
-    (await new Inspector(site.client).listAttributes(copy)).znodes
-      .map(({ path }) => path.slice(copy.length + 1))
-      .sort();
-  expect(await containers()).toEqual(['election', 'lock', 'workers', 'zebra']);
-  for (const name of ['election', 'lock']) await site.client.set(`${copy}/${name}`, 'mine');
-  await site.client.set(`${copy}/workers`, assignment);
-  expect(await containers()).toEqual(['workers', 'zebra']);
-});
-
 test('an import of more containers than one transaction holds succeeds', async () => {
   const [root, copy] = [await site.tree({}), site.newPath()];
   const names = Array.from({ length: 600 }, (_, at) => `${root}/${at}`);

@@ -1,5 +1,5 @@
 /** `undo` never lowers a fencing token, because that would admit a stale holder. */
-import { fencedSet } from '@zkl/client-sdk';
+import { fencedGet, fencedSet } from '@zkl/client-sdk';
 import { afterAll, expect, test } from 'vitest';
 import { Cleanup } from '../../support/cleanup.js';
 import { startSite } from '../transfer/transfer-site.js';
@@ -29,4 +29,14 @@ test.for([
   expect((await site.run(['undo', root, '--at', `0x${latest.toString(16)}`])).code).toBe(0);
   expect(await site.dump(root)).toEqual({ '.': 'b', token: String(latest) });
   await expect(fencedSet(client, root, 'stale', stale)).rejects.toMatchObject({ code: 'BAD_VERSION' });
+});
+
+test('`undo --to` fences a holder that has read the value that goes back', async () => {
+  const root = await site.tree({ '.': 'a' });
+  await fencedSet(client, root, 'b', await now());
+  const [at, { zxid: to }] = [await now(), await client.set(root, 'wrong')];
+  await fencedGet(client, root, to);
+  expect((await site.run(['undo', root, '--at', String(at), '--to', String(to)])).code).toBe(0);
+  await expect(fencedSet(client, root, 'from wrong', to)).rejects.toMatchObject({ code: 'BAD_VERSION' });
+  expect((await client.get(root)).text()).toBe('b');
 });
