@@ -78,6 +78,15 @@ describe('a held lock', () => {
       await expectRefused(root, ['rm', await onlyChildOf(`${root}/${parent}`)], 'LOCK_HELD', '--break-locks');
   });
 
+  test("of a job's instance stops `rm -r` of the job", async () => {
+    const root = await site.tree({ app: null });
+    await using own = createClient({ endpoints: [site.endpoint], chroot: `${root}/app` });
+    await schedule(own, 'report', { cron: '0 0 29 2 *' }, () => undefined).ready;
+    const queue = `${root}/app/schedules/report/runners`;
+    await expect.poll(async () => (await client.exists(queue))?.numChildren).toBe(1);
+    await expectRefused(root, ['rm', '-r', `${root}/app`], `the lock ${queue} is held`, '--break-locks');
+  });
+
   test('does not stop `rm` of other ephemeral znodes, or hide NOT_EMPTY', async () => {
     const root = await site.tree({ lock: null });
     await using session = await client.session();

@@ -4,12 +4,14 @@ import type { CallOptions } from '../base/api/call-options.js';
 import { isZklError } from '../base/api/zkl-error.js';
 import { joinSignals } from '../base/signals/join-signals.js';
 import type { Client } from '../client/api/client.js';
+import { RUNNERS_ZNODE } from '../recipes/schedule/record/job-znodes.js';
 import { Inspector } from './inspector.js';
 import type { LockInfo } from './session-types.js';
 
 /** The servers have no index for what the search finds, so it must not delay a delete much. */
 const SEARCH_TIMEOUT_MS = 2_000;
 const LISTINGS_MAX = 32;
+const KAZOO_PERMIT = /\/[\da-f]{32}$/;
 
 /** A znode that is about to be deleted. */
 export interface Deletion {
@@ -30,14 +32,19 @@ export async function findHeldLock(
   // A server lists the locks from its own state, which these reads bring up to date.
   const stats = await Promise.all(deletions.map(({ path }) => client.exists(path, options).catch(unlessForbidden)));
   const subtrees: string[] = [];
+  const lockByParent = new Map<string, LockInfo | undefined>();
   for (const [index, { path, isRecursive }] of deletions.entries()) {
     const stat = stats[index];
+    const parent = parentOf(path);
     if (stat?.ephemeralOwner) {
-      const lock = await firstHeldLock(client, parentOf(path), options).catch(unlessForbidden);
+      if (parseEntryName(path) === undefined && !KAZOO_PERMIT.test(path)) continue;
+      if (!lockByParent.has(parent))
+        lockByParent.set(parent, await firstHeldLock(client, parent, options).catch(unlessForbidden));
+      const lock = lockByParent.get(parent);
       if (lock !== undefined && hasEntry(lock, path)) return lock;
-    } else if (stat && ((isRecursive && stat.numChildren > 0) || isRedlockParent(parentOf(path)))) subtrees.push(path);
+    } else if (stat && ((isRecursive && stat.numChildren > 0) || isRedlockParent(parent))) subtrees.push(path);
   }
-  for (const path of [...subtrees, ...(await findRedlockParents(client, subtrees, options.signal))]) {
+  for (const path of [...subtrees, ...(await findUnlistedLocks(client, subtrees, options.signal))]) {
     const lock = await firstHeldLock(client, path, options).catch(unlessForbidden);
     if (lock !== undefined) return lock;
   }
@@ -77,8 +84,11 @@ async function firstHeldLock(client: Client, path: string, options: CallOptions)
   return undefined;
 }
 
-/** Lists the top of the subtrees. The servers list redlocks only for their client's own root. */
-export async function findRedlockParents(
+/**
+ * Searches the top of the subtrees for the paths of locks that the servers omit when they list an
+ * ancestor: the redlocks of a client with another root, and the queue of a job's instances.
+ */
+export async function findUnlistedLocks(
   client: Client,
   paths: readonly string[],
   interrupted: AbortSignal | undefined,
@@ -92,5 +102,5 @@ export async function findRedlockParents(
     const pages = await Promise.all(level.map((path) => client.listChildren(path, options).catch(() => undefined)));
     for (const { path, stat } of pages.flatMap((page) => page?.children ?? [])) if (stat?.numChildren) queue.push(path);
   }
-  return queue.filter(isRedlockParent);
+  return queue.filter((path) => isRedlockParent(path) || path.endsWith(`/${RUNNERS_ZNODE}`));
 }
