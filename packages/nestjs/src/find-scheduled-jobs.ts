@@ -21,7 +21,8 @@ export interface Job {
 /** @param cronJobs - The module's option. */
 export function findJobs(providers: Providers, cronJobs: boolean | undefined): Job[] {
   if (cronJobs === false) return [];
-  const jobs = providers.methodsWith<JobDefinition[]>(SCHEDULES, '@Scheduled').flatMap(jobsOf);
+  const isEnabled = (definitions: JobDefinition[]): boolean => definitions.some(({ disabled }) => !disabled);
+  const jobs = providers.methodsWith(SCHEDULES, '@Scheduled', isEnabled).flatMap(jobsOf);
   refuseSharedNames(jobs);
   const theirs = providers.get(SCHEDULE_MODULE_OPTIONS) as { readonly cronJobs?: boolean } | undefined;
   if (jobs.length > 0 && cronJobs === undefined && theirs && !theirs.cronJobs)

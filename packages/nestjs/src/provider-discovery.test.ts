@@ -33,6 +33,11 @@ function classWith(decorator: unknown, scope = Scope.DEFAULT) {
 
 const job = Scheduled('0 0 29 2 *');
 
+it('a disabled job may be in any scope', async () => {
+  const Mailer = classWith(Scheduled('0 0 29 2 *', { disabled: true }), Scope.REQUEST);
+  await expect(startAndClose(ZklModule.forRoot({ client }), Mailer)).resolves.toBeUndefined();
+});
+
 describe.for([
   ['@Scheduled', job],
   ['@WhileLeading', WhileLeading('mailer')],

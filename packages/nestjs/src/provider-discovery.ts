@@ -35,9 +35,11 @@ export class Providers {
     return [...this.#singletons].find(([, wrapper]) => wrapper.token === token)?.[0];
   }
 
-  /** The methods that have this metadata. @throws if one is not that of a singleton. */
-  methodsWith<T>(metadataKey: string, decorator: string): Decorated<T>[] {
-    const scoped = methodsIn(this.#placeholders, metadataKey).map(nameOf);
+  /** The methods that have this metadata. @throws if an enabled one is not that of a singleton. */
+  methodsWith<T>(metadataKey: string, decorator: string, isEnabled = (_: T): boolean => true): Decorated<T>[] {
+    const scoped = methodsIn<T>(this.#placeholders, metadataKey)
+      .filter(({ value }) => isEnabled(value))
+      .map(nameOf);
     if (scoped.length > 0)
       throw new Error(
         `${decorator} would never run ${scoped.join(', ')}, because the provider, or one that it injects, is request-scoped or transient. Move the method to a singleton provider`,
