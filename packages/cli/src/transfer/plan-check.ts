@@ -16,8 +16,6 @@ const RAISE_LEVEL = 'Raise the feature level: see `level`.';
 export interface SourceTraits {
   /** The source cannot say which znodes are containers or have a TTL, as a directory cannot. */
   readonly lacksKinds?: boolean;
-  /** The source is an earlier state of the destination. `undo` reports a changed TTL by itself. */
-  readonly isEarlierState?: boolean;
 }
 
 /**
@@ -62,10 +60,9 @@ export class PlanCheck {
       const isSameKind =
         (!wanted.container === !current.container || isMadePersistent) && wanted.ttlMs === current.ttlMs;
       if (wanted.data === undefined) return;
-      const { lacksKinds, isEarlierState } = this.#source;
       // An equal value counts too: it would expire all the same, after `mv` has deleted its source.
-      if (current.ttlMs !== undefined && wanted.ttlMs === undefined && !isEarlierState) this.#wouldExpire.add(path);
-      else if (!lacksKinds && !isSameKind) this.#otherKinds.add(path);
+      if (current.ttlMs !== undefined && wanted.ttlMs === undefined) this.#wouldExpire.add(path);
+      else if (!this.#source.lacksKinds && !isSameKind) this.#otherKinds.add(path);
     } else if (copy === undefined && /[^ -~]/.test(path)) {
       const [composed, isWanted] = [path.normalize(), wanted !== undefined];
       if (this.#unmatched.get(composed) === !isWanted) this.#lookalikes.add(composed);

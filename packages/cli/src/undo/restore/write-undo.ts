@@ -58,7 +58,6 @@ export async function writeUndo(context: Context, undo: Undo): Promise<number> {
       },
       details: () => ({ undoBy: [...(reversal?.by ?? [])].map(hexZxid)[0] ?? null }),
       destination: present,
-      isEarlierState: true,
       options,
       beganMs,
       steps,
