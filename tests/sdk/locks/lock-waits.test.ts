@@ -44,7 +44,9 @@ it.each<[string, (path: string, options: AcquireOptions) => Promise<unknown>]>([
   await new Lock(session, `/${name}`).acquire();
   const error = await wait(`/${name}`, { timeoutMs: 1 }).catch((thrown: unknown) => thrown);
   expect(error).toBeInstanceOf(DOMException);
-  expect(error).toMatchObject({ name: 'TimeoutError', message: `Timed out after 1 ms while waiting for /${name}` });
+  // On a busy machine, the message goes on to say that a request was late.
+  const message = new RegExp(`^Timed out after 1 ms while waiting for /${name}(?:$|, because )`);
+  expect(error).toMatchObject({ name: 'TimeoutError', message: expect.stringMatching(message) as string });
 });
 
 describe('withLock inside withLock', () => {
