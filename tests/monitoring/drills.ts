@@ -140,9 +140,9 @@ export const DRILLS: Record<ProblemName, (site: DrillSite) => Promise<Incident>>
   },
 
   async ZklSeparateClusters(site) {
-    await site.plan(3);
-    for (const id of [1, 2]) site.start(id);
-    // A third server that was started without the member list.
+    await site.serve(3);
+    await site.cluster.wipe([3]);
+    // The replacement of the third server was started without the member list.
     const other = await ProcessCluster.of(site.cleanup, 1);
     await other.serve([1]);
     site.endpoints = other.endpoints;

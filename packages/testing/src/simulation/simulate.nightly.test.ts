@@ -131,7 +131,7 @@ describe('a process', () => {
     await simulate(scenario, ONE);
     expect(starts).toBe(3);
     await expect(inProcess(() => process.exit(7))).rejects.toThrow(
-      /a crashed: Error: process.exit\(7\) at .*simulate\.ci\.test/,
+      /a crashed: Error: process.exit\(7\) at .*simulate\.nightly\.test/,
     );
   });
 
@@ -391,7 +391,7 @@ test('a process can write an HTTP response without a socket, as the inject of Fa
 });
 
 describe('rejects', () => {
-  const here = /.*simulate\.ci\.test\.ts:\d+/.source;
+  const here = /.*simulate\.nightly\.test\.ts:\d+/.source;
   test.each<[string, () => unknown]>([
     ['used real I/O \\(fetch\\)', () => fetch('data:,')],
     ['used real I/O \\(a MessageChannel\\)', () => new MessageChannel().port1.postMessage(1)],
