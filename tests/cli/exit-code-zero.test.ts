@@ -40,7 +40,7 @@ test('`status --check` fails for a problem that is not ignored, and if it could 
   expect(await check(...names.filter((name) => name !== 'ZklQuotaFull'))).toEqual({ code: 1, names: ['ZklQuotaFull'] });
   expect(await check(...names)).toEqual({ code: 0, names: [] });
 
-  // eslint-disable-next-line @typescript-eslint/unbound-method
+  // oxlint-disable-next-line typescript/unbound-method
   const { ask } = ClusterAccess.prototype;
   const timeout = new ZklError({ code: 'TIMEOUT', message: 'No reply', outcome: 'rejected' });
   using asking = vi.spyOn(ClusterAccess.prototype, 'ask');

@@ -11,6 +11,7 @@ import {
   type Watch,
 } from '@zkl/client-sdk';
 import { describe, expect, vi } from 'vitest';
+import { Contender } from '../../../packages/client-sdk/src/recipes/lock-queue/contender.js';
 import { withResolvers } from '../contract/fixture.js';
 import { sleep } from '../races/stopped-clock.js';
 import { readsForRelease } from './release-cost.js';
@@ -295,19 +296,25 @@ describe('the calls of a session', () => {
     });
   }
 
-  test('join again if their entry is deleted, and leave no watch open', async ({ join, other, otherSession, path }) => {
+  test('join again if their entry is deleted', async ({ join, other, otherSession, path }) => {
     const held = await acquire(otherSession, path, 1);
-    const session = await join().client.session();
-    const watches = vi.spyOn(session, 'watch');
-    const waiting = acquire(session, path, 1).then(nothing);
+    const waiting = acquire(await join().client.session(), path, 1).then(nothing);
     await settle();
     await other.deleteRecursive(`${path}/queue`);
     expect([await stateOf(waiting), await countOf(other, `${path}/queue`)]).toEqual(['blocked', 1]);
-    const open = watches.mock.results.map(({ value }) => value as Watch).filter(({ isCurrent }) => isCurrent);
-    // Those of the queue and of the permits, for the new entry.
-    expect(open).toHaveLength(2);
     await held.release();
     expect(await stateOf(waiting)).toBe('ok');
+  });
+
+  test('close their watches as soon as the last gives up', async ({ join, otherSession, path }) => {
+    await addDead(otherSession, path, 1);
+    const [session, stop] = [await join().client.session(), new AbortController()];
+    const watches = vi.spyOn(session, 'watch');
+    expect(await stateOfAcquire(session, path, 1, { signal: stop.signal })).toBe('blocked');
+    const closes = watches.mock.results.map(({ value }) => vi.spyOn(value as Watch, 'close'));
+    stop.abort();
+    await settle();
+    expect(closes.map(({ mock }) => mock.calls.length > 0)).toEqual([true]);
   });
 
   test('close their session if an exchange has an unknown outcome', async ({ join, otherSession, path }) => {
@@ -319,6 +326,46 @@ describe('the calls of a session', () => {
     const [state] = await Promise.all([stateOf(waiting), held.release()]);
     expect([state, session.state]).toEqual(['TIMEOUT', 'closed']);
   });
+});
+
+describe('a count', () => {
+  /** Lets a test act after each count of a session, and change its answers. */
+  function afterCounts(session: Session, act: (answers: unknown[]) => unknown): void {
+    const multiRead = session.multiRead.bind(session);
+    vi.spyOn(session, 'multiRead').mockImplementation(async (...args) => {
+      const result = await multiRead(...args);
+      await act(result.answers as unknown as unknown[]);
+      return result;
+    });
+  }
+
+  test('does not take permits that it may not read for none', async ({ join, otherSession, path }) => {
+    await acquire(otherSession, path, 1);
+    const session = await join().client.session();
+    afterCounts(session, (answers) => answers.fill({ kind: 'failed', error: DENIED }, 2));
+    expect(await stateOfAcquire(session, path, 1)).toBe('NO_AUTH');
+  });
+
+  test('is repeated after a release that precedes the watch', async ({ join, otherSession, path }) => {
+    const held = await acquire(otherSession, path, 1);
+    const session = await join().client.session();
+    afterCounts(session, () => held.release());
+    expect(await stateOfAcquire(session, path, 1)).toBe('ok');
+  });
+
+  test('has each entry of a long queue once', async ({ join, other, otherSession, path }) => {
+    await addDead(otherSession, path, 1_002);
+    // This child makes the first count too high, so a listing decides.
+    await other.put(`${path}/permits/readme`, '');
+    expect(await stateOfAcquire(await join().client.session(), path, 1_003)).toBe('ok');
+  });
+});
+
+test('a permit is released if its call fails before it returns', async ({ join, other, path }) => {
+  using _ = vi.spyOn(Contender.prototype, 'untilFree').mockRejectedValueOnce(DENIED);
+  expect(await stateOfAcquire(await join().client.session(), path, 1)).toBe('NO_AUTH');
+  await settle();
+  expect(await countOf(other, `${path}/permits`)).toBe(0);
 });
 
 describe('a waiter far from the front', () => {
