@@ -4,7 +4,7 @@
  * 1. A write that was given up takes effect before the next write of its client or session, and
  *    before every later handover of the client, or never.
  * 2. A call's `timeoutMs` includes its wait for an exclusion.
- * 3. `close()` loses no handover that waits for an exclusion, unless the responses stall for
+ * 3. `close()` loses no handover that waits for an exclusion, unless a connection stalls for
  *    longer than it waits.
  */
 import { acquireLease, Barrier, enqueue, Lock, releaseLease, ZklError } from '@zkl/client-sdk';
@@ -182,6 +182,17 @@ function abortedAfter(ms: number): AbortSignal {
   return controller.signal;
 }
 
+/** Returns a list to which every later change is added. */
+async function recordEvents(client: Client): Promise<string[]> {
+  const events: string[] = [];
+  const watch = client.watch('/', { scope: 'subtree' });
+  void watch.forEach((event) => {
+    if (event.type !== 'reset') events.push(`${event.type} ${event.path}`);
+  });
+  await watch.ready();
+  return events;
+}
+
 /** Runs random steps and closes the client. Returns the handovers that rule 3 applies to. */
 async function run(program: Program, scene: Scene, random: Random): Promise<Call[]> {
   const { links } = program;
@@ -208,6 +219,8 @@ async function run(program: Program, scene: Scene, random: Random): Promise<Call
 
   // A client that is still reconnecting can send nothing, so its streams work from here on.
   for (let count = 0; count < 2; count++) await program.giveUpWrite().then(() => program.settle());
+  // No read has crossed the connection of the sessions if all are closed, but leases still use it.
+  while (links.isAnyStalled) await scene.sleep(1);
   const earlier = program.handovers.length;
   // Without streams, no request is sent before the response to the previous one.
   const lastStallMs = program.hasStreams ? random.pick([0, SHORT_STALL_MS, STALL_MS_MAX]) : 0;
@@ -227,12 +240,7 @@ it.each(seedRange(sample(2, 50, 1_000)))('seed %i keeps the rule of exclusions',
     await program.prepare(other);
     // The client has a connection for data, but has not written yet.
     await program.settle();
-    const events: string[] = [];
-    const watch = other.watch('/', { scope: 'subtree' });
-    void watch.forEach((event) => {
-      if (event.type !== 'reset') events.push(`${event.type} ${event.path}`);
-    });
-    await watch.ready();
+    const events = await recordEvents(other);
 
     const mustArrive = await run(program, scene, random);
     await scene.sleep((2 * STALL_MS_MAX) / ROUND_TRIP_MS);
@@ -250,4 +258,36 @@ it.each(seedRange(sample(2, 50, 1_000)))('seed %i keeps the rule of exclusions',
       .map(({ effect, outcome }) => `${effect}: ${String(outcome)}`);
     expect({ overtaken, late: program.lateCalls, lost }).toEqual({ overtaken: [], late: [], lost: [] });
   }, seed),
+);
+
+it.each([
+  { does: 'releases', stallMs: SHORT_STALL_MS, outcome: 'resolved', first: 'deleted /lease/', warns: false },
+  { does: 'keeps', stallMs: STALL_MS_MAX, outcome: 'CLIENT_CLOSED', first: 'created /late', warns: true },
+])('close() $does a lease whose exclusion waits $stallMs ms for an idle connection', (row) =>
+  inVirtualTime(async (scene) => {
+    const links = new FaultyLinks();
+    const client = scene.faultyClient(links, { discover: false, attemptTimeoutMs: 30_000 });
+    const { lease } = (await acquireLease(client, '/lease', { ttlMs: LIFETIME_MS })) as HeldLease;
+    const [ofSessions] = links.open;
+    await client.exists('/');
+    const ofData = links.open.find((link) => link !== ofSessions)!;
+    const events = await recordEvents(await scene.client());
+
+    // The write arrives after the end of either stall.
+    ofData.requests.stall(STALL_MS_MAX + 1_000);
+    await expect(client.create('/late', '', { timeoutMs: 10 })).rejects.toMatchObject({ outcome: 'unknown' });
+    ofData.destroy();
+    ofSessions!.requests.stall(row.stallMs);
+    const releasing = releaseLease(client, lease).then(
+      () => 'resolved',
+      (error: ZklError) => error.code,
+    );
+    await client.close();
+    await scene.sleep((2 * STALL_MS_MAX) / ROUND_TRIP_MS);
+
+    expect(await releasing).toBe(row.outcome);
+    expect(events[0]).toContain(row.first);
+    expect(events.filter((event) => event === 'created /late' || event.startsWith('deleted /lease/'))).toHaveLength(1);
+    expect(scene.warnings.includes('handover_timed_out')).toBe(row.warns);
+  }),
 );

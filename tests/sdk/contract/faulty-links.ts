@@ -6,6 +6,10 @@ class Direction {
   readonly #delayed: (() => void)[] = [];
   #stalls = 0;
 
+  get isStalled(): boolean {
+    return this.#stalls > 0;
+  }
+
   pass(deliver: () => void): void {
     if (this.#stalls > 0) this.#delayed.push(deliver);
     else deliver();
@@ -57,6 +61,10 @@ export class FaultyLinks {
 
   get open(): Link[] {
     return this.#links.filter((link) => !link.destroyed);
+  }
+
+  get isAnyStalled(): boolean {
+    return this.open.some(({ requests, responses }) => requests.isStalled || responses.isStalled);
   }
 
   /** Returns the client's end of a new connection. */
