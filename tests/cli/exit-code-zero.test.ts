@@ -1,16 +1,17 @@
 /** Exit code 0 promises that all is well. In each test here, something is not. */
-import { execFileSync } from 'node:child_process';
+import { execFile, execFileSync } from 'node:child_process';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { text } from 'node:stream/consumers';
+import { promisify } from 'node:util';
 import { Schedules, ZklError } from '@zkl/client-sdk';
 import { afterAll, afterEach, describe, expect, test, vi } from 'vitest';
 import { type Environment, main } from '../../packages/cli/src/main.js';
 import { ClusterAccess } from '../../packages/client-sdk/src/engine/cluster-access.js';
 import { Cleanup } from '../support/cleanup.js';
 import { storeJob } from '../support/stored-job.js';
-import { zkl } from './run-zkl.js';
+import { startZkl } from './run-zkl.js';
 import { numbered, startSite } from './transfer/transfer-site.js';
 
 const cleanup = new Cleanup();
@@ -114,10 +115,14 @@ test.for([
   expect(await site.dump(root)).toEqual({ '.': null, a: '1' });
 });
 
-test('`create` without data does not ignore its standard input', async () => {
+test('`create` without data neither ignores nor consumes its standard input', { tags: 'posix' }, async () => {
   const path = site.newPath();
-  const result = await zkl(['create', path, '--endpoints', site.endpoint], { stdin: 'value' });
-  expect(result).toMatchObject(failure(2, 'standard input is redirected'));
+  const { command, args, options } = startZkl.commandLine(['create', path, '--endpoints', site.endpoint]);
+  const script = 'echo value | { "$@"; echo "exit $?"; cat; }';
+  expect(await promisify(execFile)('sh', ['-c', script, 'sh', command, ...args], options)).toEqual({
+    stdout: 'exit 2\nvalue\n',
+    stderr: expect.stringContaining('standard input is redirected') as string,
+  });
   expect(await client.exists(path)).toBeUndefined();
 });
 

@@ -49,7 +49,7 @@ describe.skipIf(process.platform !== 'linux')('standard input', () => {
   test.for([
     '$Z create /refused < lines',
     'cat lines | $Z create /refused --json',
-    'while echo; do sleep 1; done | $Z create /refused',
+    ': | $Z create /refused',
     // The writer is silent until zkl has exited.
     'mkfifo silent; $Z create /refused 0<> silent',
   ])('makes `create` without data fail in `%s`', async (script) => {
@@ -58,12 +58,7 @@ describe.skipIf(process.platform !== 'linux')('standard input', () => {
     expect(await client.exists('/refused')).toBeUndefined();
   });
 
-  test('that a loop shares is not left with a part of a line', async () => {
-    expect((await sh('cat lines | while read name; do $Z create /refused; echo $name; done')).stdout).toBe('a\n');
-  });
-
   test.for([
-    ['the empty pipe of cron', ': | $Z create'],
     ['/dev/null', 'cat lines | </dev/null $Z create'],
     ['an empty file', ': > empty; <empty $Z create'],
     ["a script for zkl's shell", 'script() { echo create $1 | $Z; }; script'],
@@ -76,6 +71,8 @@ describe.skipIf(process.platform !== 'linux')('standard input', () => {
   test.for([
     'while read name; do $Z create /loop-$name x >/dev/null; echo $name; done < lines',
     'cat lines | while read name; do $Z get /flag >/dev/null; echo $name; done',
+    'cat lines | while read name; do $Z create /refused 2>/dev/null; echo $name; done',
+    "printf '%s\\n' \"$Z create /refused 2>/dev/null\" 'cat lines' | bash",
     'cat lines | while read name; do $Z create /null-$name </dev/null >/dev/null; echo $name; done',
     '{ $Z get /flag >/dev/null; cat; } < lines',
     'cat lines | $Z lock /lock --quiet -- cat',
@@ -89,10 +86,9 @@ describe.skipIf(process.platform !== 'linux')('standard input', () => {
     expect((await sh(script)).stderr).toMatch(/^zkl-server: CONFIGURATION: port = "x"/);
   });
 
-  test('from child_process is refused only if it has data', async () => {
+  test('from child_process is accepted', async () => {
     const { command, args, options } = program();
     for (const words of ['get /flag', 'create /empty'])
       expect((await promisify(execFile)(command, [...args, ...words.split(' ')], options)).stderr).toBe('');
-    expect((await zkl(['--endpoints', endpoints, 'create', '/refused'], { stdin: 'a' })).code).toBe(2);
   });
 });

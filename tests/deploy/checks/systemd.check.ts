@@ -73,7 +73,7 @@ it('three machines that are installed from the same files form a cluster', async
   expect(await db1('systemd-analyze verify zkl.service zkl-backup.service zkl-backup.timer 2>&1')).toBe('');
   await allServe();
   expect(await db1(`stat --format=%U /proc/${await show('MainPID')}`)).toBe('zkl');
-  await db1(`${asOps}; zkl create /saved`);
+  await db1(`${asOps}; zkl create /saved < /dev/null`);
 });
 
 it('systemctl reload loads a renewed certificate without restarting the process', async () => {
@@ -114,14 +114,14 @@ it('the backup timer is scheduled, and only the newest seven backups are kept', 
 it('the zkl-follow unit copies each write, and stops cleanly', async () => {
   await db1('systemctl start zkl-follow');
   await expect.poll(() => db1('ls /var/lib/zkl-follow'), PATIENTLY).toMatch(/\.zklb$/m);
-  await db1(`${asOps}; zkl create /followed`);
+  await db1(`${asOps}; zkl create /followed < /dev/null`);
   const records = '/opt/zkl/bin/zkl-server inspect --records /var/lib/zkl-follow';
   await expect.poll(() => db1(records), PATIENTLY).toContain('/followed');
   expect(await db1('systemctl stop zkl-follow; systemctl is-failed zkl-follow || true')).toBe('inactive');
 });
 
 it("the manual's commands restore the cluster from one surviving server of three", async () => {
-  await db1(`${asOps}; zkl create /survived`);
+  await db1(`${asOps}; zkl create /survived < /dev/null`);
   await otherMembers[Symbol.asyncDispose]();
   await db1(blocksOf('restore', 'Under systemd')[0]!);
   startOtherMembers();
