@@ -35,6 +35,6 @@ export function startTls(socket: Socket, host: string, secureContext: SecureCont
 export function explainTlsError({ code, message }: NodeJS.ErrnoException): string {
   if (code === undefined) return message;
   if (/^(?:ECONNRESET|EPIPE|EPROTO|ERR_SSL_)/.test(code))
-    return 'the peer closed the connection during the TLS handshake; check whether its tls.mode is off';
+    return 'the peer closed the connection during the TLS handshake; unless it is stopping, check whether its tls.mode is off';
   return `the peer's certificate is not trusted (${message}); it must be valid and signed by a CA in tls.caFile; if an intermediate CA issued it, append that CA to the peer's tls.certFile`;
 }
