@@ -260,10 +260,10 @@ tests:
               runbook_url: docs/operating/problems.md#zkldatadirectorylost
               description: >-
                 Do not restart any server yet. Run `zkl backup save rescue.zklb` now: the server
-                sends its data from memory, and stores no more writes. If the directory
-                was only moved or unmounted, put it back. Otherwise restart this server with an
-                empty one and --initial-cluster-state existing, if a majority of the voters still
-                has theirs. If not, restore that backup: see `zkl-server restore --help`. `zkl
+                sends its data from memory, but may exit as soon as it needs a file. If the
+                directory was only moved or unmounted, put it back. Otherwise restart this server
+                with an empty one and --initial-cluster-state existing, if a majority of the voters
+                still has theirs. If not, restore that backup: see `zkl-server restore --help`. `zkl
                 status` shows the details.
       - { eval_time: 9m, alertname: ZklDiskFillsUp }
       - eval_time: 10m

@@ -65,7 +65,7 @@ groups:
           summary: '{{ $labels.cluster_id }}: server {{ $labels.server_id }} has lost its data directory'
           description: >-
             Do not restart any server yet. Run `zkl backup save rescue.zklb` now: the server sends
-            its data from memory, and stores no more writes. If the directory was only
+            its data from memory, but may exit as soon as it needs a file. If the directory was only
             moved or unmounted, put it back. Otherwise restart this server with an empty one and
             --initial-cluster-state existing, if a majority of the voters still has theirs. If not,
             restore that backup: see `zkl-server restore --help`. `zkl status` shows the details.

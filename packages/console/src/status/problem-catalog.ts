@@ -20,7 +20,7 @@ export const PROBLEMS = {
     'First check the addresses: if one of your endpoints belongs to another cluster, such as staging, remove it and change nothing on the servers. Only if all these servers should form one cluster, decide which has the right data. Stop the other servers, move their data directories away, and start them with the members of that cluster and --initial-cluster-state existing.',
   ),
   ZklDataDirectoryLost: critical(
-    'Do not restart any server yet. Run `zkl backup save rescue.zklb` now: the server sends its data from memory, and stores no more writes. If the directory was only moved or unmounted, put it back. Otherwise restart this server with an empty one and --initial-cluster-state existing, if a majority of the voters still has theirs. If not, restore that backup: see `zkl-server restore --help`.',
+    'Do not restart any server yet. Run `zkl backup save rescue.zklb` now: the server sends its data from memory, but may exit as soon as it needs a file. If the directory was only moved or unmounted, put it back. Otherwise restart this server with an empty one and --initial-cluster-state existing, if a majority of the voters still has theirs. If not, restore that backup: see `zkl-server restore --help`.',
   ),
   ZklNoLeader: critical(
     'Start the servers that are down, with their data directories. If they are running, look for still_not_serving in their logs, and repair the network between them. If a majority of the data directories is lost, see `zkl-server restore --help`.',
