@@ -234,6 +234,10 @@ describe.skipIf(!hasHelm())('the chart (needs helm)', () => {
 
   it.each([
     [[], '/*.zklb'],
+    [['--after-epoch=0'], '/*.zklb'],
+    [['--after-epoch', 0, '--until', '2026-03-14T09:30:00Z'], '/*.zklb'],
+    [['--after-epoch', '00'], '/*.zklb'],
+    [['--after-epoch=65540'], '/a\\.zklb'],
     [['--after-epoch', 7], '/a\\.zklb'],
     [['--after-token', '281492156579847'], '/a\\.zklb'],
   ])('with restore.file and the flags %j, downloads %s', async (flags, pattern) => {

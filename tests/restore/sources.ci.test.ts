@@ -157,7 +157,7 @@ describe.concurrent('a restore', () => {
     await site.serve([1]);
     const newer = await site.create('/a').then(() => site.backup('backups/a.zklb'));
     await site.wipe([1]);
-    expect((await site.restore(1, older)).epoch).toBeGreaterThan(first.epoch + 65_536);
+    expect((await site.restore(1, older, { afterEpoch: 0 })).epoch).toBeGreaterThan(first.epoch + 65_536);
     const last = await site.restore(1, site.path('backups'), { afterEpoch: 2_000_000_000 });
     expect(last).toMatchObject({ source: { path: newer }, warnings: [expect.stringContaining('53 bits')] });
     await site.serve([1]);

@@ -65,7 +65,7 @@ restore:
   # While this is set, the servers are stopped, and each upgrade runs the restore.
   #   volume:   a backup on the backup volume
   #   remote:   a backup in backup.remote. All are downloaded to the node's disk, to find the
-  #             latest epoch, unless you give file and one of --after-token and --after-epoch
+  #             latest epoch, unless you give file, and --after-token or an --after-epoch above 0
   #   survivor: the data of the pod below
   from: ''
   # Required with from: a new name for each restore, such as its date. The other pods' data moves

@@ -38,9 +38,9 @@ spec:
       {{- with .Values.backup.serviceAccount }}
       serviceAccountName: {{ quote . }}
       {{- end }}
-      {{- $hasEpoch := regexMatch "--after-(epoch|token)" (toJson .Values.restore.flags) }}
+      {{- $hasEpoch := regexMatch `--after-(token|epoch\W+0*[1-9])` (toJson .Values.restore.flags) }}
       {{- $only := ternary (regexQuoteMeta .Values.restore.file) "" $hasEpoch }}
-      # Without an --after flag, all backups are needed: the new epoch must exceed each of theirs.
+      # Without a token or an epoch above 0, all backups are needed: one may reveal a restore.
       initContainers:
         {{- include "zkl.rclone" (dict "root" . "from" .Values.backup.remote "to" "/backups" "only" $only) | nindent 8 }}
       {{- end }}
