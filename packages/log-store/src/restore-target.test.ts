@@ -1,11 +1,12 @@
 import { existsSync, readdirSync } from 'node:fs';
-import { chown, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import fsp, { chown, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { digest, pattern } from '@zkl/consensus/testing';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { segmentName, snapshotName } from './base/format.js';
 import { openDataFolder } from './data-directory.js';
+import { lockFolder } from './directory/directory-lock.js';
 import { writeIdentity } from './directory/identity.js';
 import { nodeDisk } from './disk/node-disk.js';
 import { RestoreTarget, type RestoredData } from './restore-target.js';
@@ -84,6 +85,27 @@ it.each([{ notes: { history: 'two\nlines' } }, { hardState: { acceptedEpoch: -1,
     expect(readdirSync(directory)).toEqual([]);
   },
 );
+
+it("leaves another machine's lock file on NFS in place until it commits", async () => {
+  await restore(3);
+  const holder = JSON.stringify({ pid: 2 ** 30, started: '1', host: 'db2' });
+  await writeFile(join(directory, 'lock'), holder);
+  replace(fsp, 'statfs', () => Promise.resolve({ type: 0x6969 }));
+  // The source of a restore is locked like this.
+  await (await lockFolder(directory)).release();
+  await expect(RestoreTarget.open(directory, { ...SELF, serverId: 2 })).rejects.toThrow('server');
+  await withTarget(async (target) => {
+    await target.prepare(dataOf(4));
+    expect(await readFile(join(directory, 'lock'), 'utf8')).toBe(holder);
+  });
+  await expect(openDataFolder(directory, SELF)).rejects.toThrow('in use on db2');
+  await restore(4);
+  await (await openDataFolder(directory, SELF)).close();
+
+  await writeFile(join(directory, 'lock'), holder);
+  await (await lockFolder(directory, { replacesRemote: true })).release();
+  expect(existsSync(join(directory, 'lock'))).toBe(false);
+});
 
 it('rolls back an interrupted restore before it checks the owner', async () => {
   await mkdir(join(directory, 'before-restore-1'));

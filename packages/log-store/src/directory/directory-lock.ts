@@ -33,15 +33,17 @@ interface Holder {
  *    socket, which is exclusive within one network namespace; on Windows it is a named pipe.
  * 2. A socket inside the directory (`acquireLockSocket`), which other containers can see.
  * 3. A file that names the holder, for operators and as a fallback where neither of the others is
- *    available.
+ *    available. On a network file system, another machine's file is the only sign that its server
+ *    may run, so it stays in place unless `replacesRemote` is set.
  */
-export async function lockFolder(directory: string): Promise<FolderLock> {
+export async function lockFolder(directory: string, { replacesRemote = false } = {}): Promise<FolderLock> {
+  const ownsFile = replacesRemote || (await remoteHostOf(directory)) === undefined;
   const name = await bindSystemName(directory);
   let socket: LockSocket | undefined;
   try {
     socket = process.platform === 'win32' ? undefined : await acquireLockSocket(directory);
     if (socket === undefined && process.platform !== 'win32') throw await inUse(directory);
-    await writeLockFile(directory, name !== undefined || socket?.missing === undefined);
+    if (ownsFile) await writeLockFile(directory, name !== undefined || socket?.missing === undefined);
   } catch (error) {
     await socket?.release();
     await closed(name);
@@ -50,7 +52,7 @@ export async function lockFolder(directory: string): Promise<FolderLock> {
   return {
     weakness: socket?.missing,
     release: async () => {
-      await rm(`${directory}/${LOCK_FILE}`, { force: true });
+      if (ownsFile) await rm(`${directory}/${LOCK_FILE}`, { force: true });
       await socket?.release();
       await closed(name);
     },
@@ -60,13 +62,17 @@ export async function lockFolder(directory: string): Promise<FolderLock> {
 /** The `statfs` types of NFS, SMB2 and CIFS on Linux. */
 const NETWORK_TYPES: ReadonlySet<number> = new Set([0x6969, 0xfe534d42, 0xff534d42]);
 
-/**
- * A lock socket of another machine looks dead, so only the lock file tells of its holder. Call this
- * before `lockFolder`, which removes both.
- */
-export async function refuseRemoteHolder(directory: string): Promise<void> {
+/** A lock socket of another machine looks dead, so only the lock file tells of its holder. */
+async function remoteHostOf(directory: string): Promise<string | undefined> {
   const host = (await readHolder(directory))?.host;
-  if (host === undefined || host === hostname() || !NETWORK_TYPES.has((await statfs(directory)).type)) return;
+  if (host === undefined || host === hostname()) return undefined;
+  return NETWORK_TYPES.has((await statfs(directory)).type) ? host : undefined;
+}
+
+/** Call this before `lockFolder`, which removes the socket of a holder on another machine. */
+export async function refuseRemoteHolder(directory: string): Promise<void> {
+  const host = await remoteHostOf(directory);
+  if (host === undefined) return;
   throw new LogStoreError(
     'FOLDER_IN_USE',
     `The data directory ${directory} is on a network file system, and in use on ${host}: stop that server first. If it has crashed, delete ${directory}/${LOCK_FILE}.`,
