@@ -78,13 +78,15 @@ describe('a held lock', () => {
       await expectRefused(root, ['rm', await onlyChildOf(`${root}/${parent}`)], 'LOCK_HELD', '--break-locks');
   });
 
-  test("of a job's instance stops `rm -r` of the job", async () => {
-    const root = await site.tree({ app: null });
+  test("of a job's instance stops `rm -r` of a large tree", async () => {
+    const others = Array.from({ length: 40 }, (_, i) => [`a${i}`, `a${i}/child`]).flat();
+    const root = await site.tree(Object.fromEntries(['app', ...others].map((path) => [path, null])));
     await using own = createClient({ endpoints: [site.endpoint], chroot: `${root}/app` });
     await schedule(own, 'report', { cron: '0 0 29 2 *' }, () => undefined).ready;
     const queue = `${root}/app/schedules/report/runners`;
     await expect.poll(async () => (await client.exists(queue))?.numChildren).toBe(1);
-    await expectRefused(root, ['rm', '-r', `${root}/app`], `the lock ${queue} is held`, '--break-locks');
+    expect((await new Inspector(client).listLocks(root)).locks).toEqual([]);
+    await expectRefused(root, ['rm', '-r', root], `the lock ${queue} is held`, '--break-locks');
   });
 
   test('does not stop `rm` of other ephemeral znodes, or hide NOT_EMPTY', async () => {
@@ -97,14 +99,14 @@ describe('a held lock', () => {
     expect((await site.run(['rm', `${root}/lock`])).stderr).toContain('NOT_EMPTY');
   });
 
-  test.for(['rm -r %', 'rm %/entry'])('is not ruled out if the search for it fails in `%s`', async (line) => {
+  test.for(['rm -r %', 'rm %/lock-0000000000'])('is not ruled out if the search for it fails in `%s`', async (line) => {
     const root = await site.tree({});
     await using session = await client.session();
-    await session.create(`${root}/entry`, null, { mode: 'ephemeral' });
+    await session.create(`${root}/lock-0000000000`, null, { mode: 'ephemeral' });
     const failure = new ZklError({ code: 'TIMEOUT', message: 'No reply', outcome: 'rejected' });
     using _ = vi.spyOn(Inspector.prototype, 'listLocks').mockRejectedValue(failure);
     expect((await site.run(line.replace('%', root).split(' '))).code).toBe(1);
-    expect(await site.dump(root)).toEqual({ '.': null, entry: null });
+    expect(await site.dump(root)).toEqual({ '.': null, 'lock-0000000000': null });
   });
 
   test('stops nothing beside it, or after its release', async () => {

@@ -15,6 +15,8 @@ export interface LockQuery {
   readonly cursor: string;
   readonly contended: boolean;
   readonly contains: string;
+  /** Whether the queues of scheduled jobs below `path` are listed too. */
+  readonly withJobs?: boolean;
   readonly locksMax: number;
   /** The number of holders, and of waiters, that are listed for each lock. */
   readonly entriesMax: number;
@@ -135,7 +137,7 @@ export class LockIndex {
     if (query.contended && waiterCount === 0) return undefined;
     const { path, sorted } = queue;
     // The instances of a healthy job queue forever, and many jobs would crowd out the real locks.
-    if (queue.key !== prefix && isJobQueue(this.#state, path)) return undefined;
+    if (query.withJobs !== true && queue.key !== prefix && isJobQueue(this.#state, path)) return undefined;
     const holders = sorted.slice(0, Math.min(holderCount, query.entriesMax));
     return {
       path,

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Client } from '../client/api/client.js';
-import { findUnlistedLocks } from './find-held-lock.js';
+import { findRedlockParents } from './find-held-lock.js';
 
 test('the search lists each level at once, and 32 znodes at most', async () => {
   const levels: string[][] = [];
@@ -12,7 +12,7 @@ test('the search lists each level at once, and 32 znodes at most', async () => {
     level = undefined;
     return { children: Array.from({ length: 10 }, (_, i) => ({ path: `${path}/${i}`, stat: { numChildren: 10 } })) };
   };
-  await findUnlistedLocks({ listChildren } as unknown as Client, ['/r'], undefined);
+  await findRedlockParents({ listChildren } as unknown as Client, ['/r'], undefined);
   expect(levels.map((paths) => [paths.length, paths.at(-1)])).toEqual([
     [1, '/r'],
     [10, '/r/9'],

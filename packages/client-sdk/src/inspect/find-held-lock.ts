@@ -4,7 +4,6 @@ import type { CallOptions } from '../base/api/call-options.js';
 import { isZklError } from '../base/api/zkl-error.js';
 import { joinSignals } from '../base/signals/join-signals.js';
 import type { Client } from '../client/api/client.js';
-import { RUNNERS_ZNODE } from '../recipes/schedule/record/job-znodes.js';
 import { Inspector } from './inspector.js';
 import type { LockInfo } from './session-types.js';
 
@@ -44,7 +43,7 @@ export async function findHeldLock(
       if (lock !== undefined && hasEntry(lock, path)) return lock;
     } else if (stat && ((isRecursive && stat.numChildren > 0) || isRedlockParent(parent))) subtrees.push(path);
   }
-  for (const path of [...subtrees, ...(await findUnlistedLocks(client, subtrees, options.signal))]) {
+  for (const path of [...subtrees, ...(await findRedlockParents(client, subtrees, options.signal))]) {
     const lock = await firstHeldLock(client, path, options).catch(unlessForbidden);
     if (lock !== undefined) return lock;
   }
@@ -77,18 +76,15 @@ async function firstHeldLock(client: Client, path: string, options: CallOptions)
   const inspector = new Inspector(client);
   let cursor: string | undefined;
   do {
-    const page = await inspector.listLocks(path, { ...options, cursor, entriesMax: 1 });
+    const page = await inspector.listLocks(path, { ...options, cursor, entriesMax: 1, withJobs: true });
     if (page.locks.length > 0) return page.locks[0];
     cursor = page.next;
   } while (cursor !== undefined);
   return undefined;
 }
 
-/**
- * Searches the top of the subtrees for the paths of locks that the servers omit when they list an
- * ancestor: the redlocks of a client with another root, and the queue of a job's instances.
- */
-export async function findUnlistedLocks(
+/** Lists the top of the subtrees. The servers list redlocks only for their client's own root. */
+export async function findRedlockParents(
   client: Client,
   paths: readonly string[],
   interrupted: AbortSignal | undefined,
@@ -102,5 +98,5 @@ export async function findUnlistedLocks(
     const pages = await Promise.all(level.map((path) => client.listChildren(path, options).catch(() => undefined)));
     for (const { path, stat } of pages.flatMap((page) => page?.children ?? [])) if (stat?.numChildren) queue.push(path);
   }
-  return queue.filter((path) => isRedlockParent(path) || path.endsWith(`/${RUNNERS_ZNODE}`));
+  return queue.filter(isRedlockParent);
 }

@@ -143,21 +143,23 @@ export class Inspector {
   /**
    * Returns one page of the locks, read-write locks, semaphores and leader elections at or below
    * `path`: those of the SDK's recipes, of Curator and of kazoo. Needs the right `read` at `path`.
-   * The queue of a scheduled job is listed only if `path` is that queue. The redlock adapter's
-   * locks come last, if `path` is the root of its client, or lies at or below its `/redlock`.
+   * The queue of a scheduled job is listed only if `path` is that queue, or with `withJobs`. The
+   * redlock adapter's locks come last, if `path` is the root of its client, or lies at or below its
+   * `/redlock`.
    *
    * With more than 250,000 holders and waiters in the cluster, the call fails with
    * `TOO_MANY_NODES`. Each counts once for every 256 characters of its path.
    */
   async listLocks(path = '/', options: ListLocksOptions = {}): Promise<LockPage> {
     checkArguments('listLocks(path, options)', options, arguments[2]);
-    checkCallOptions('listLocks', options, ['contended', 'contains', 'pageSize', 'cursor', 'entriesMax']);
+    checkCallOptions('listLocks', options, ['contended', 'contains', 'withJobs', 'pageSize', 'cursor', 'entriesMax']);
     const request = {
       path: this.#caller.rooted(path),
       pageSize: integerOption('pageSize', options.pageSize, 1, 200, 50),
       cursor: text('cursor', options.cursor),
       contended: flag('contended', options.contended, false),
       contains: text('contains', options.contains),
+      withJobs: flag('withJobs', options.withJobs, false),
       entriesMax: integerOption('entriesMax', options.entriesMax, 1, 250, 10),
     };
     const result = (reply: ListLocksResponse): LockPage => this.#toLockPage(reply);

@@ -113,6 +113,8 @@ export interface ListLocksOptions extends CallOptions {
   readonly contended?: boolean | undefined;
   /** Only locks whose path contains this text, ignoring case. Default: all. */
   readonly contains?: string | undefined;
+  /** Also the queues of scheduled jobs below the path. Older servers ignore it. Default: false. */
+  readonly withJobs?: boolean | undefined;
   /** 1 to 200. Default: 50. */
   readonly pageSize?: number | undefined;
   /** The `next` of the previous page. Default: the first page. */

@@ -60,6 +60,7 @@ const registry = /*@__PURE__*/ describeOutline({
       contended: 8,
       contains: 9,
       entriesMax: 13,
+      withJobs: 8,
     },
     ListLocksResponse: {
       header: "ResponseHeader",
