@@ -34,16 +34,7 @@ export async function benchImport(options: BenchImportOptions, print: (line: str
     const flags = ['--data-dir', join(directory, 'zkl'), '--port', String(await freePort()), '--zookeeper-enabled'];
     const startedMs = performance.now();
     const since = (): string => `${((performance.now() - startedMs) / 1_000).toFixed(1)} s`;
-    const args = [
-      '--import',
-      PRINT_USAGE,
-      server.program,
-      'import',
-      source,
-      '--keep-sessions',
-      '--after-epoch=0',
-      ...flags,
-    ];
+    const args = ['--import', PRINT_USAGE, server.program, 'import', source, '--keep-sessions', ...flags];
     const usage = await runUntil(args, USAGE_PREFIX);
     const [cpuSeconds, peakMb] = usage.slice(USAGE_PREFIX.length).split(' ').map(Number) as [number, number];
     print(`${options.znodes} znodes of ${options.valueBytes} bytes, and ${options.transactions} transactions:`);

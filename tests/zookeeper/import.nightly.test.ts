@@ -61,7 +61,6 @@ describe('zkl-server import', () => {
     await rename(join(snapshots, 'version-2', 'log.300000001'), join(logs, 'log.300000001'));
     const flags = [
       '--keep-sessions',
-      '--after-epoch=0',
       '--zookeeper-enabled',
       '--port',
       '0',

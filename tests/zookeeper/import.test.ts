@@ -12,13 +12,15 @@ it('an import that keeps the sessions does not wait, and warns about fencing tok
   await using cleanup = new Cleanup();
   const source = await smallSource(cleanup, { timeoutMs: NEVER_MS, epoch: 2 ** 21 });
   const server = { port: 0, limits, dataFolder: await temporaryDirectory(cleanup) };
-  const request = { wait: true, keepSessions: true, afterEpoch: undefined };
-  // The source is from 2024, and the kept sessions may hold tokens of an earlier import.
+  const request = { wait: true, afterEpoch: undefined };
+  // The source's last write is from 2024, which stops only an import that ends the sessions.
   await expect(runImport(server, source, request)).rejects.toThrow(`add --after-epoch ${2 ** 21}\n`);
-  const report = await runImport(server, source, { ...request, afterEpoch: 2 ** 21 });
+  const report = await runImport(server, source, { ...request, keepSessions: true });
   expect(report).toMatchObject({ znodes: 2, sessionsEnded: 0, sessionsKept: 1 });
   expect(report.epoch).toBeGreaterThanOrEqual(2 ** 21 + 65_536);
-  expect(report.warnings).toEqual([expect.stringContaining('password'), expect.stringContaining('53 bits')]);
+  expect(report.warnings).toEqual(
+    ['password', '--after-epoch', '53 bits'].map((text): unknown => expect.stringContaining(text)),
+  );
 });
 
 it('an import refuses ACLs that unauthenticated clients could bypass, and changes nothing', async () => {

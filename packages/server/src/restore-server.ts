@@ -123,13 +123,15 @@ async function prepare(
   // A copy restored into a new directory has never had clients, so there are no sessions to wait
   // for.
   const hasClients = !copy || replacedEpoch > 0;
-  const safeAtMs = stoppedAtMs + (wait && hasClients && keepsSessions !== true ? longestTimeoutMs(source, options) : 0);
+  const waits = wait && keepsSessions !== true;
+  const safeAtMs = stoppedAtMs + (waits && hasClients ? longestTimeoutMs(source, options) : 0);
   const knownEpoch = Math.max(source.epochMax, replacedEpoch, afterEpoch ?? 0);
   const [sinceMs, nowMs] = [Math.max(timeMs, source.savedAtMs ?? 0), Date.now()];
-  // Even this server's own data may have missed a restore on another. Without the wait, no old
-  // client runs, so none can hold a greater fencing token, and a warning is enough.
+  // Even this server's own data may have missed a restore on another. Without the wait, a warning
+  // is enough: either no old client runs that could hold a greater fencing token, or the import
+  // takes over the sessions of an ensemble that served until a moment ago.
   const isEpochKnown = copy || afterEpoch !== undefined || hasClockGrown(sinceMs, nowMs);
-  if (!isEpochKnown && wait) refuseUnknownEpoch(sinceMs, knownEpoch);
+  if (!isEpochKnown && waits) refuseUnknownEpoch(sinceMs, knownEpoch);
   const epoch = restoreEpoch(knownEpoch, nowMs);
   const history = hexOf(randomId(HISTORY_ID_BYTES));
   const parent = copy ? undefined : source.history;

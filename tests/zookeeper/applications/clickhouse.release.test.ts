@@ -117,7 +117,7 @@ describe.skipIf(!hasApplications || !hasZooKeeper)('two ClickHouse replicas', { 
     const members = IDS.map((id) => `${id}=${cluster.members[id]}`).join(',');
     const target = ['--server-id', '1', '--members', members, '--data-folder', cluster.path(1), ...FLAGS];
     const imported = await endOf(
-      zklServer(cleanup, 'import', zookeeper.dataDir(sourceId), '--keep-sessions', '--after-epoch=0', ...target),
+      zklServer(cleanup, 'import', zookeeper.dataDir(sourceId), '--keep-sessions', ...target),
     );
     expect(imported.code, imported.stdout + imported.stderr).toBe(0);
     await cluster.serve(IDS, ...FLAGS, '--initial-cluster-state', 'existing');

@@ -68,8 +68,15 @@ export function addImportCommand(program: Command): void {
 /** Adds the flags and the output that both commands share. */
 function addAction(command: Command, run: (options: ServerOptions, request: Request) => Promise<RestoreReport>): void {
   command
-    .option('--after-token <token>', 'the greatest fencing token in use, if the cluster was restored before')
-    .option('--after-epoch <number>', 'the same, as the epoch that the last restore printed', parseInteger)
+    .option(
+      '--after-token <token>',
+      'the greatest fencing token in use, if the cluster was restored after the source was written',
+    )
+    .option(
+      '--after-epoch <number>',
+      'the epoch that the last restore printed, or 0 if there was none; a source from before the last Thursday needs this or --after-token',
+      parseInteger,
+    )
     .option('--no-wait', 'do not wait for the old sessions to expire; safe only if all clients have stopped')
     .option('--copy', 'create an independent second cluster instead of replacing the original')
     .option('--json', 'print the report as JSON');
