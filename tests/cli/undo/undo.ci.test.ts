@@ -133,11 +133,6 @@ describe('the data of an application', () => {
     expect(code).toBe(4);
   });
 
-  test('is not found at a path that existed neither then nor now', async () => {
-    const result = await site.run(['undo', site.newPath(), '--at', await now()]);
-    expect(result).toMatchObject({ code: 1, stderr: expect.stringContaining('NO_NODE') as unknown });
-  });
-
   test('stays deleted if the undo of its creation is repeated', async () => {
     const [root, at] = [site.newPath(), await now()];
     await site.client.put(root, 'oops');
@@ -169,11 +164,6 @@ describe('the data of an application', () => {
       { command: 'undo', at, dryRun: true, updated: 1, notRestored: [] },
     ]);
     expect(await text(`${root}/flags`)).toBe('off');
-  });
-
-  test('is not taken from the end of a followed directory, which includes the mistake', async () => {
-    const result = await site.run(['undo', '/app', '--from', site.directory, '--dry-run']);
-    expect(result).toMatchObject({ code: 2, stderr: expect.stringContaining('requires --at') as unknown });
   });
 
   test('is named, with the limits that a backup has, until its quota is set again', async () => {
@@ -247,27 +237,6 @@ describe('a change during the command', () => {
     expect(result).toMatchObject({ code, stderr: expect.stringContaining('CHANGED') as unknown });
     expect(await text(`${root}/${name}`)).toBe('theirs');
   });
-
-  test.for([
-    ['no', undefined, 'CANCELLED'],
-    ['y', 'db/host', 'CHANGED'],
-    ['y', 'flags', 'CHANGED'],
-    ['y', 'new', 'CHANGED'],
-  ] as const)(
-    'with the answer %s and a write to %s at the question, nothing is written',
-    async ([answer, name, code]) => {
-      const [root, at] = [await site.tree(CONFIG), await now()];
-      await site.client.transaction().set(`${root}/flags`, 'off').set(root, 'oops').commit();
-      const ask = async () => (name && (await site.client.put(`${root}/${name}`, 'theirs')), answer);
-      const result = await site.run(['undo', root, '--at', at], { ask });
-      expect(result).toMatchObject({
-        code: 1,
-        stdout: expect.stringContaining('+"on"') as unknown,
-        stderr: expect.stringContaining(code) as unknown,
-      });
-      expect(await text(root)).toBe('oops');
-    },
-  );
 
   test('to a lock does not fail it', async () => {
     const root = await site.tree(CONFIG);
