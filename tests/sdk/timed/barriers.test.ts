@@ -199,6 +199,29 @@ it('a participant that crashes and enters again counts once', async ({ admin, cl
   await Promise.all([first, restarted, (await participant(admin, 3)).enter()]);
 });
 
+it('a participant that crashes and enters again during the count counts once', async ({ admin }) => {
+  const [dead, session] = [await admin.session(), await admin.session()];
+  const addEntries = () =>
+    Promise.all([1, 2].map(() => dead.create('/round/members/member-', null, { mode: 'ephemeralSequential' })));
+  await admin.put('/round/members', '');
+  await addEntries();
+  vi.spyOn(session, 'exists').mockImplementation(async (path) => {
+    if (path !== '/round/open') return admin.exists(path);
+    vi.restoreAllMocks();
+    await settle().then(addEntries);
+    return undefined;
+  });
+  const entering = new DoubleBarrier(session, '/round', 3).enter({ timeoutMs: 1_000 });
+  await expect(entering).rejects.toMatchObject({ name: 'TimeoutError' });
+});
+
+it('nobody waits in `leave` for a participant that gave up', async ({ admin }) => {
+  await expect((await participant(admin)).enter({ timeoutMs: 10 })).rejects.toMatchObject({ name: 'TimeoutError' });
+  const pair = [await participant(admin), await participant(admin)];
+  await Promise.all(pair.map((each) => each.enter()));
+  expect(await isPending(Promise.all(pair.map((each) => each.leave())))).toBe(false);
+});
+
 it('a participant does not read the members at each arrival', async ({ admin }) => {
   const session = await admin.session();
   const get = vi.spyOn(session, 'get');

@@ -18,6 +18,7 @@ it('is a plain create unless the latest welcome offers more', async () => {
   // The welcome of a request applies to the next one.
   cluster.supportsCreateWithContainers = true;
   expect(await sent({ parents: true })).toEqual(['createWithParents /a/b']);
+  expect(await sent({})).toEqual(['create /a/b']);
   cluster.supportsCreateWithContainers = false;
   expect(await sent(WITH_CONTAINERS)).toEqual(['createWithParents /a/b']);
   expect(await sent(WITH_CONTAINERS)).toEqual(['create /a/b']);
