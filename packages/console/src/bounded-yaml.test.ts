@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { parseAllDocuments, type Document } from 'yaml';
 import { findSyntaxProblem } from './syntax.js';
-import { parseYaml } from './bounded-yaml.js';
+import { parseYaml, yamlSteps } from './bounded-yaml.js';
 
 const NESTED: Record<string, (depth: number) => string> = {
   'block lists': (depth) => `${'- '.repeat(depth)}x\n`,
@@ -53,4 +53,13 @@ it('reports an error that follows a warning', () => {
 it('stops soon after the last document that is wanted', () => {
   const { documents } = parseYaml('--- a\n'.repeat(1_000), { tokensMax: 100, documentsMax: 2 });
   expect(documents.slice(0, 2).map((document): unknown => document.toJS())).toEqual(['a', 'a']);
+});
+
+it('does not count the comments before a document as documents', () => {
+  const { documents } = parseYaml('# one\n\n# two\na: 1\nb: 2\n', { tokensMax: 100, documentsMax: 2 });
+  expect(documents.map((document): unknown => document.toJS())).toEqual([{ a: 1, b: 2 }]);
+});
+
+it('pauses after every 1,000 tokens, and once more after it has built the documents', () => {
+  expect([...yamlSteps('- a\n'.repeat(600), { tokensMax: Infinity })]).toHaveLength(3);
 });

@@ -78,6 +78,15 @@ it(
   },
 );
 
+it('takes a reply that is not TLS for a running server, even if it does not wait', async () => {
+  const folder = await directoryOfTest(onTestFinished);
+  const authority = await writeAuthority({ folder });
+  const own = await writeCertificate({ folder, authority, use: 'server', names: ['127.0.0.1'], fileName: 'own' });
+  const tls = { ...own, caFile: authority.certFile, mode: 'required' } as const;
+  const { servers } = await setUp((socket) => socket.end('HTTP/1.1 400 Bad Request\r\n\r\n'), false, { tls });
+  await expect(servers.check()).rejects.toThrow(/^server 2 .* seems to be running/);
+});
+
 it.each(['has a certificate of another CA', 'has a certificate for another name', 'has no TLS'])(
   'finds a running server that %s, even if it does not wait',
   { tags: 'slow' },

@@ -13,6 +13,7 @@ it.each([
   ['the name of a backup', '20260314T093000Z'],
   ['the mtime of --json', '1773480600000'],
   ['a metric', '1773480600'],
+  ['date +%s.%N', '1773480600.000000000'],
   ['the manual', '2026-03-14T09:30Z'],
   ['kubectl logs', '2026-03-14T09:30:00.000999999Z'],
   ['kubectl describe', 'Sat, 14 Mar 2026 10:30:00 +0100'],
@@ -75,6 +76,14 @@ it.each([
   ].map((text) => [text, 'or epoch:counter']),
 ])('refuses %j: %s', (text, cause) => {
   expect(parseZxidOrTime(text, nowMs)).toEqual({ problem: expect.stringContaining(cause) as unknown });
+});
+
+it.each([new Date(NaN), new Date(-1), -1n, 2n ** 64n])('refuses the value %s from a program', (given) => {
+  expect(parseZxidOrTime(given, nowMs)).toHaveProperty('problem');
+});
+
+it('reads a hexadecimal zxid of epoch 0, as an imported tree has', () => {
+  expect(parseZxidOrTime('0xc', nowMs)).toEqual({ zxid: 12n });
 });
 
 it('marks a zxid that could be a time of day', () => {

@@ -87,6 +87,15 @@ describe('the handshake', () => {
     expect((await dial(await open(), identity(ofRelease(release)))).remote.id).toBe(1);
   });
 
+  it('refuses a server of an old release that it has dialled', async () => {
+    const cluster = await TestCluster.open([]);
+    clusters.push(cluster);
+    const { transport } = await cluster.add(1, { hooks: ofRelease('0.12.3').hooks });
+    cluster.members.set(2, { host: '127.0.0.1', port: 1 });
+    await transport.start(new RecordedEvents());
+    expect((await refusalOf(dial(cluster, identity()))).message).toMatch(TOO_FAR_APART);
+  });
+
   it("does not pass on an old server's advice to upgrade one protocol version at a time", async () => {
     const refusal = encodeRefusal({ code: 'VERSION_MISMATCH', detail: 'upgrade one protocol version at a time' });
     const old = createServer((socket) => socket.once('data', () => socket.end(refusal))).listen(0, '127.0.0.1');
