@@ -38,6 +38,12 @@ test('--at keeps the write of its millisecond, and --to takes it back', async ()
   expect(await site.dump(root)).toEqual({ '.': null, a: 'new', b: 'old', c: 'new' });
 });
 
+test('an undo can be repeated, although the first one is a later write of another client', async () => {
+  const root = await site.tree({ a: 'old' });
+  const words = ['undo', root, ...only(await client.set(`${root}/a`, 'wrong'))];
+  expect([(await site.run(words)).code, (await site.run(words)).code]).toEqual([0, 0]);
+});
+
 test('a path that has never existed is an error', async () => {
   expect(await site.run(['undo', site.newPath(), '--at', await now()])).toMatchObject(ending(1, 'NO_NODE'));
 });
@@ -50,6 +56,15 @@ describe('the later write of another client stays, with exit code 4,', () => {
     await colleague.set(path, 'good');
     expect((await site.run(['undo', path, ...only(mistake)])).code).toBe(4);
     expect(await site.dump(path)).toEqual({ '.': 'good' });
+  });
+
+  test('if it deletes a TTL znode that is named', async () => {
+    const path = site.newPath();
+    await client.create(path, 'old', { ttlMs: 600_000 });
+    const mistake = await client.set(path, 'wrong');
+    await colleague.delete(path);
+    expect((await site.run(['undo', path, ...only(mistake)])).code).toBe(4);
+    expect(await client.exists(path)).toBeUndefined();
   });
 
   test.for(['new', 'new/child'])('at %s, if the mistake has created that znode or its parent', async (name) => {

@@ -172,6 +172,11 @@ it('a replacement enters a running round at once, and the others wait for it', a
   await Promise.all([leaving, replacement.leave()]);
 });
 
+it('a replacement enters a running round while the session of its predecessor lasts', async ({ admin }) => {
+  await Promise.all([(await participant(admin)).enter(), (await participant(admin)).enter()]);
+  expect(await isPending((await participant(admin)).enter())).toBe(false);
+});
+
 it('a repeated leave waits for the others', async ({ admin }) => {
   const [fast, slow] = [await participant(admin), await participant(admin)];
   await Promise.all([fast.enter(), slow.enter()]);
