@@ -7,7 +7,7 @@ import type { Client } from '@zkl/client-sdk';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import { startCluster } from '../support/cluster.js';
-import { startZkl, zkl } from './run-zkl.js';
+import { startZkl } from './run-zkl.js';
 import { typeIntoShell } from './type-into-shell.js';
 
 const cleanup = new Cleanup();
