@@ -2,7 +2,6 @@ import type { Block, HardState, LoggedMemberList, Zxid } from '@zkl/consensus';
 import { readDamage } from './directory/damage-file.js';
 import type { Disk } from './disk/disk.js';
 import { diskError, LogStoreError } from './base/errors.js';
-import type { HardStateRecord } from './directory/hard-state-file.js';
 import { type FolderIdentity, readIdentity } from './directory/identity.js';
 import { LogIndex } from './log/log-index.js';
 import type { ScannedSegment } from './log/log-scan.js';
@@ -120,7 +119,7 @@ async function inspect(disk: Disk, directory: string, options: InspectOptions): 
     identity: identity.found,
     hardState:
       newest === undefined ? undefined : { acceptedEpoch: newest.acceptedEpoch, currentEpoch: newest.currentEpoch },
-    hardStateSlots: scan.hardState?.slots.map(slotOf) ?? [],
+    hardStateSlots: scan.hardState?.slots ?? [],
     segments: scan.log.segments.map(segmentOf),
     snapshots: await snapshotsOf(disk, scan),
     firstZxid: scan.log.started ? map.base : start,
@@ -144,10 +143,6 @@ async function identityOf(
     if (error instanceof LogStoreError) return { found: undefined, faults: [error.message] };
     throw error;
   }
-}
-
-function slotOf(slot: HardStateRecord | undefined): FolderInspection['hardStateSlots'][number] {
-  return slot === undefined ? undefined : { ...slot };
 }
 
 function segmentOf(segment: ScannedSegment): InspectedSegment {

@@ -262,8 +262,8 @@ export class TreeBuilder {
   #setLifetime(node: number, lifetime: ImportedLifetime): void {
     const store = this.#store;
     if (lifetime.kind === 'ephemeral')
-      store.setMode(node, MODE_EPHEMERAL, lifetime.owner.epoch, lifetime.owner.counter);
-    else if (lifetime.kind === 'container') store.setMode(node, MODE_CONTAINER, ORIGIN_EXPLICIT, 0);
-    else store.setMode(node, MODE_TTL, f.lowWord(lifetime.ttlMs), f.highWord(lifetime.ttlMs));
+      store.extras.setMode(node, MODE_EPHEMERAL, lifetime.owner.epoch, lifetime.owner.counter);
+    else if (lifetime.kind === 'container') store.extras.setMode(node, MODE_CONTAINER, ORIGIN_EXPLICIT, 0);
+    else store.extras.setMode(node, MODE_TTL, f.lowWord(lifetime.ttlMs), f.highWord(lifetime.ttlMs));
   }
 }

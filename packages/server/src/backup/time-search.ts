@@ -109,7 +109,7 @@ export class TimeSearch {
    *   the reason of a gap that contains the time.
    */
   resolve(): (FoundWrite & { readonly warnings: readonly string[] }) | undefined {
-    const all = this.#all;
+    const all = [...this.#crossings, ...this.#crossingTo(undefined)];
     if (all[0] === undefined) return undefined;
     const start = this.#lastBefore === undefined ? this.#firstAfter : undefined;
     if (all.length > 1 || start !== undefined) {
@@ -125,10 +125,6 @@ export class TimeSearch {
     if (next === undefined || !this.#isFuture(next.timeMs)) return { ...found, warnings: [] };
     const warning = `The writes from ${formatMoment(next)} on are left out. The leader's clock was ahead, so some may be older than the given time: to keep them, give a zxid.`;
     return { ...found, warnings: [warning] };
-  }
-
-  get #all(): Crossing[] {
-    return [...this.#crossings, ...this.#crossingTo(undefined)];
   }
 
   #crossingTo(next: Moment | undefined): Crossing[] {

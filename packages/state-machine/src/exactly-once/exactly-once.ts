@@ -18,7 +18,7 @@ import { CLIENTS_DROPPED_PER_WRITE_MAX, STEADY_STEP_MS_MAX, type StateLimits } f
 import { highWord, joinWords, lowWord } from '../store/node-fields.js';
 import { ReplyTable } from './reply-table.js';
 import { NO_SLOT } from '../store/slot-hash-index.js';
-import type { Moment } from '../store/znode-store.js';
+import type { Moment } from '../store/write-stamps.js';
 
 /** Once the stored replies exceed their limit, a client may still store this many small ones. */
 const REPLIES_IN_RESERVE_MAX = 16;

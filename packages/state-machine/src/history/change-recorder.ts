@@ -4,7 +4,7 @@ import type { ChangeHistory, DataBytes, PathBytes } from './change-history.js';
 import type { ColumnStore } from '../store/column-store.js';
 import * as f from '../store/node-fields.js';
 import { copyBytes } from '../store/node-table.js';
-import type { Moment } from '../store/znode-store.js';
+import type { Moment } from '../store/write-stamps.js';
 
 /**
  * Builds a znode's path from the names of its ancestors. The result is valid until the next call.

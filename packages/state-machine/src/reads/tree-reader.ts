@@ -2,7 +2,7 @@ import { PATH_BYTES_MAX, PathScanner, utf8Length, writeUtf8, type Name, type Chi
 import { PAGE_BYTES_DEFAULT, PAGE_CHILDREN_DEFAULT, PAGE_CHILDREN_MAX } from '../limits.js';
 import type { ChildrenAnswer, ChildrenOptions, ExistsAnswer, NodeAnswer, ReadError } from '../read-result-types.js';
 import { NO_SLOT } from '../store/slot-hash-index.js';
-import type { ZnodeStore } from '../store/znode-store.js';
+import type { ColumnStore } from '../store/column-store.js';
 
 /** The bytes that each child adds to the size of a page, in addition to its name and data. */
 const ENTRY_CHARGE_BYTES = 16;
@@ -15,13 +15,13 @@ const NOT_ALLOWED = -2;
  * not change the state.
  */
 export class TreeReader {
-  readonly #store: ZnodeStore;
+  readonly #store: ColumnStore;
   readonly #scanner: PathScanner;
   readonly #name: Name = { bytes: new Uint8Array(0), start: 0, end: 0, hash: 0 };
   /** A buffer for the path in UTF-8, with up to three bytes per UTF-16 code unit. */
   readonly #bytes = new Uint8Array(PATH_BYTES_MAX * 3);
 
-  constructor(store: ZnodeStore, seed: number) {
+  constructor(store: ColumnStore, seed: number) {
     this.#store = store;
     this.#scanner = new PathScanner(seed);
   }

@@ -5,7 +5,7 @@ import * as f from './node-fields.js';
 import type { NodeTable } from './node-table.js';
 import { Rows } from './rows.js';
 import { NO_SLOT, SlotIndex } from './slot-hash-index.js';
-import { nextVersion } from './znode-store.js';
+import { nextVersion } from './write-stamps.js';
 
 /** Distinguishes the hash of an ACL from the hashes of other parts of the state. */
 const ACL_TAG = 106;

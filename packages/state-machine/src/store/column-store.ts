@@ -9,6 +9,7 @@ import {
   type Stat,
   type Zxid,
 } from '@zkl/wire';
+import { assert } from '../assert.js';
 import { AclTable, type StoredAcl } from './acl-table.js';
 import { ChildOrder } from './child-order.js';
 import { CopyPool } from './small-copy-buffer.js';
@@ -17,9 +18,9 @@ import * as f from './node-fields.js';
 import { ZnodeLifetimes } from './znode-lifetimes.js';
 import { NodeTable } from './node-table.js';
 import { QuotaTable } from './quota-table.js';
-import { assertSameSlot, type Journal, type RemovedNode } from './rollback-journal-types.js';
+import type { Journal, RemovedNode } from './rollback-journal-types.js';
 import { NO_SLOT, SlotIndex } from './slot-hash-index.js';
-import { nextVersion, type Moment, type ZnodeStore } from './znode-store.js';
+import { nextVersion, type Moment } from './write-stamps.js';
 
 const NO_BYTES = new Uint8Array(0);
 
@@ -31,8 +32,13 @@ type BeforeChange = (slot: number, keepsValue?: boolean) => void;
  * This store keeps the tree in typed arrays outside the heap instead: a row of integers per znode,
  * names and values in an arena, a hash index by (parent, name), and a treap of each znode's
  * children. The garbage collector sees a few hundred large buffers, however large the tree is.
+ *
+ * A znode is identified by its slot, which never changes. The store validates nothing: callers
+ * check that a parent exists, that a name is new, and so on. Data is passed as a range of bytes and
+ * is copied. A length of -1 means null.
  */
-export class ColumnStore implements ZnodeStore {
+export class ColumnStore {
+  /** The index of the root znode in the znode table. The root always exists. */
   readonly root = f.ROOT_SLOT;
   readonly table: NodeTable;
   readonly #index = new SlotIndex();
@@ -66,6 +72,7 @@ export class ColumnStore implements ZnodeStore {
     return store;
   }
 
+  /** The number of znodes, including the root. */
   get count(): number {
     return this.table.rows.count;
   }
@@ -85,6 +92,7 @@ export class ColumnStore implements ZnodeStore {
     this.#index.clear();
   }
 
+  /** Returns the znode table's index of the child with this name, or NO_SLOT if there is none. */
   child(parent: number, name: Name): number {
     const { bytes, start, end } = name;
     let slot = this.#index.first(this.#hashOf(parent, name.hash));
@@ -110,6 +118,7 @@ export class ColumnStore implements ZnodeStore {
     return seen;
   }
 
+  /** Creates a znode, and updates its parent's cversion, pzxid and create counter. */
   insert(parent: number, name: Name, bytes: Uint8Array, start: number, length: number, moment: Moment): number {
     const { table } = this;
     const slot = table.rows.allocate();
@@ -134,11 +143,6 @@ export class ColumnStore implements ZnodeStore {
     this.#updateParent(parent, 1, moment);
     if (this.quotas.count !== 0) this.quotas.charge(parent, 1, Math.max(0, length));
     return slot;
-  }
-
-  /** Makes a newly inserted znode ephemeral, a container or a TTL znode. */
-  setMode(node: number, mode: number, a: number, b: number): void {
-    this.extras.setMode(node, mode, a, b);
   }
 
   /** Makes an implicit container persistent, and leaves any other znode as it is. */
@@ -173,6 +177,7 @@ export class ColumnStore implements ZnodeStore {
     this.#undo = undo;
   }
 
+  /** Replaces a znode's data, and updates its version, mzxid and mtime. */
   setData(node: number, bytes: Uint8Array, start: number, length: number, moment: Moment): void {
     const { table } = this;
     this.#beforeChange?.(node);
@@ -194,6 +199,7 @@ export class ColumnStore implements ZnodeStore {
     table.digestData(node, 1);
   }
 
+  /** Removes a znode, and updates its parent's cversion and pzxid. */
   remove(node: number, moment: Moment): void {
     const { table } = this;
     const { rows } = table;
@@ -260,7 +266,8 @@ export class ColumnStore implements ZnodeStore {
   undoRemove(node: RemovedNode, parent: number, family: readonly number[]): void {
     const { table } = this;
     const { slot, name, value, image } = node;
-    assertSameSlot(table.rows.allocate(), slot);
+    // Other undo entries refer to the znode's old slot.
+    assert(table.rows.allocate() === slot, 'a rollback restored a znode to a different slot');
     this.#beforeChange?.(slot);
     const length = image[f.DATA_LENGTH - f.IMAGE]!;
     table.makeRecord(slot, name, 0, name.length, length);
@@ -360,12 +367,9 @@ export class ColumnStore implements ZnodeStore {
     return this.table.rows.get(node, f.CHILD_COUNT);
   }
 
+  /** The number of children ever created under the znode, modulo 2^32. */
   creates(node: number): number {
     return this.table.rows.get(node, f.CREATES) >>> 0;
-  }
-
-  mode(node: number): number {
-    return this.extras.mode(node);
   }
 
   isEphemeral(node: number): boolean {
@@ -418,12 +422,14 @@ export class ColumnStore implements ZnodeStore {
     return slots;
   }
 
+  /** Returns a copy of the znode's data. */
   data(node: number): Uint8Array | null {
     const length = this.table.rows.get(node, f.DATA_LENGTH);
     if (length < 0) return null;
     return this.#copies.copy(this.table.recordBytes(node), this.table.valueOffset(node), length);
   }
 
+  /** Whether the znode's data equals these bytes. Null data equals no sequence of bytes. */
   hasData(node: number, bytes: Uint8Array, start: number, length: number): boolean {
     return this.table.rows.get(node, f.DATA_LENGTH) === length && this.compareData(node, bytes, start, length) === 0;
   }
@@ -433,6 +439,7 @@ export class ColumnStore implements ZnodeStore {
     return readUtf8(this.table.recordBytes(node), start, start + this.table.nameLength(node));
   }
 
+  /** Returns up to `limit` children, sorted by name, whose names sort after the given bytes. */
   childrenAfter(node: number, bytes: Uint8Array, start: number, end: number, limit: number): number[] {
     return this.#order.after(node, bytes, start, end, limit);
   }

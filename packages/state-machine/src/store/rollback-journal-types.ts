@@ -1,5 +1,4 @@
 import type { Quota } from '@zkl/wire';
-import { assert } from '../assert.js';
 import type { StoredAcl } from './acl-table.js';
 
 /** Everything that is needed to restore a removed znode when a transaction is rolled back. */
@@ -12,11 +11,6 @@ export interface RemovedNode {
   readonly params: readonly [number, number] | undefined;
   readonly quota: Quota | undefined;
   readonly acl: StoredAcl | undefined;
-}
-
-/** Checks that a rollback restored a znode to its old slot, which other undo entries refer to. */
-export function assertSameSlot(slot: number, expected: number): void {
-  assert(slot === expected, 'a rollback restored a znode to a different slot');
 }
 
 /** Is notified before each change to the store, so that the change can be undone. */

@@ -2,7 +2,7 @@ import { type ErrorCode, type Name, nameHash, utf8Length, writeUtf8, type Zxid }
 import { REGISTER_PARENT_PATH, REGISTER_PATH } from '../limits.js';
 import type { RegisterAnswer } from '../read-result-types.js';
 import { NO_SLOT } from '../store/slot-hash-index.js';
-import type { Moment } from '../store/znode-store.js';
+import type { Moment } from '../store/write-stamps.js';
 import type { ColumnStore } from '../store/column-store.js';
 import type { PathBytes } from '../history/change-history.js';
 import type { ChangeRecorder } from '../history/change-recorder.js';

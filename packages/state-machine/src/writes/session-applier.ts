@@ -17,7 +17,7 @@ import { secretWord } from '../store/session-table.js';
 import { NO_SLOT } from '../store/slot-hash-index.js';
 import type { Rules } from './cluster-rules.js';
 import { errorAt, zxidOf, type TreeWriter } from './tree-writer.js';
-import type { Moment } from '../store/znode-store.js';
+import type { Moment } from '../store/write-stamps.js';
 
 /** Is called during a `reap`, just before it removes a container of unknown origin with a value. */
 export type BeforeValueReaped = (path: string) => void;

@@ -34,7 +34,7 @@ import { CREATES, CVERSION, FAMILY } from '../store/node-fields.js';
 import { NO_SLOT } from '../store/slot-hash-index.js';
 import { errorAt, zxidOf, type TreeWriter } from './tree-writer.js';
 import { UndoLog } from '../store/undo-log.js';
-import type { Moment } from '../store/znode-store.js';
+import type { Moment } from '../store/write-stamps.js';
 
 /**
  * The overhead that each operation counts against `transactionBytesMax`, besides its result data.

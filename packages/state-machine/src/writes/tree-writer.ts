@@ -34,7 +34,7 @@ import { ORIGIN_EXPLICIT, ORIGIN_IMPLICIT, ORIGIN_UNKNOWN } from '../store/znode
 import { highWord, lowWord } from '../store/node-fields.js';
 import { copyBytes } from '../store/node-table.js';
 import { NO_SLOT } from '../store/slot-hash-index.js';
-import type { Moment } from '../store/znode-store.js';
+import type { Moment } from '../store/write-stamps.js';
 import type { AclGuard } from './acl-guard.js';
 import type { Rules } from './cluster-rules.js';
 
@@ -170,7 +170,7 @@ export class TreeWriter {
   put(reader: CommandReader, moment: Moment): number | TreeResult {
     const node = this.#findForSet(reader, moment);
     if (typeof node !== 'number') return node.code === 'NO_NODE' ? this.create(reader, moment, 0, 0) : node;
-    const mode = this.#store.mode(node);
+    const mode = this.#store.extras.mode(node);
     if ((mode === MODE_EPHEMERAL || mode === MODE_TTL) && this.#keepsValues)
       return this.refuse('NODE_EXISTS', reader, moment);
     return this.#replaceData(node, reader, moment);
@@ -220,10 +220,10 @@ export class TreeWriter {
   }
 
   #setMode(node: number, { mode, ttlMs }: CommandReader, sessionEpoch: number, sessionCounter: number): void {
-    if (isEphemeralMode(mode)) this.#store.setMode(node, MODE_EPHEMERAL, sessionEpoch, sessionCounter);
+    if (isEphemeralMode(mode)) this.#store.extras.setMode(node, MODE_EPHEMERAL, sessionEpoch, sessionCounter);
     else if (mode === MODE_CONTAINER)
-      this.#store.setMode(node, MODE_CONTAINER, this.#keepsValues ? ORIGIN_EXPLICIT : ORIGIN_UNKNOWN, 0);
-    else if (mode >= MODE_TTL) this.#store.setMode(node, MODE_TTL, lowWord(ttlMs), highWord(ttlMs));
+      this.#store.extras.setMode(node, MODE_CONTAINER, this.#keepsValues ? ORIGIN_EXPLICIT : ORIGIN_UNKNOWN, 0);
+    else if (mode >= MODE_TTL) this.#store.extras.setMode(node, MODE_TTL, lowWord(ttlMs), highWord(ttlMs));
   }
 
   /** Marks containers that the current transaction has just created. */

@@ -37,7 +37,7 @@ import { SessionApplier, type BeforeValueReaped } from './session-applier.js';
 import { NO_SLOT } from '../store/slot-hash-index.js';
 import { TransactionApplier } from './transaction-applier.js';
 import { errorAt, TreeWriter, zxidOf } from './tree-writer.js';
-import type { Moment } from '../store/znode-store.js';
+import type { Moment } from '../store/write-stamps.js';
 import { measureSubtree } from './measure-subtree.js';
 import { WorkEstimator } from './work-estimator.js';
 
