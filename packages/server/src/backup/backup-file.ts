@@ -104,6 +104,6 @@ export async function backupsIn(directory: string): Promise<string[]> {
   return names.filter((name) => name.endsWith('.zklb') && !name.startsWith('._')).map((name) => join(directory, name));
 }
 
-function idOf(hex: string | undefined): Uint8Array | undefined {
+export function idOf(hex: string | undefined): Uint8Array | undefined {
   return hex === undefined ? undefined : Uint8Array.from(Buffer.from(hex, 'hex'));
 }

@@ -80,9 +80,7 @@ async function loadFiles(directory: string, files: FollowFiles, until?: Zxid, ch
   const previous = files.backups[files.backups.indexOf(backup) - 1];
   if (replay.digests.mismatch !== undefined && previous?.chain === backup.chain) {
     // The full backup itself may come from a diverged server. The one before it has the same log.
-    const other = await replayFrom(previous, logsAfter(previous, files), until).catch((error: unknown) => {
-      if (!(error instanceof BackupError)) throw error;
-    });
+    const other = await replayFrom(previous, logsAfter(previous, files), until).catch(ignoreDamage);
     const isAsFar = other !== undefined && sameZxid(other.state.appliedZxid, replay.state.appliedZxid);
     if (isAsFar && other.digests.mismatch === undefined) replay = other;
   }

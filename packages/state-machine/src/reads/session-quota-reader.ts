@@ -190,11 +190,6 @@ export class StateReader {
     return { kind: 'quota', quota: entry.quota, count: entry.count, bytes: entry.bytes };
   }
 
-  softQuotasExceeded(): SoftQuotaExcess[] {
-    const found = this.#state.store.quotas.aboveSoftLimit();
-    return Array.from(found, ([node, entry]) => ({ path: this.#pathOf(node), ...entry }));
-  }
-
   *quotasWhere(test: (use: Omit<SoftQuotaExcess, 'path'>) => boolean): Generator<SoftQuotaExcess> {
     for (const [node, entry] of this.#state.store.quotas.entries()) {
       if (test(entry)) yield { path: this.#pathOf(node), ...entry };

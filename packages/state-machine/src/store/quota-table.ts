@@ -89,14 +89,6 @@ export class QuotaTable {
     }
   }
 
-  /** The nodes whose subtree uses more than a soft limit allows, each with its quota and usage. */
-  *aboveSoftLimit(): IterableIterator<readonly [number, Readonly<Entry>]> {
-    for (const [node, entry] of this.#entries) {
-      const { countSoft = Infinity, bytesSoft = Infinity } = entry.quota;
-      if (entry.count > countSoft || entry.bytes > bytesSoft) yield [node, entry];
-    }
-  }
-
   /** The nodes that have a quota, each with its quota and usage. */
   entries(): IterableIterator<readonly [number, Readonly<Entry>]> {
     return this.#entries.entries();

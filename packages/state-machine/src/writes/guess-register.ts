@@ -1,4 +1,4 @@
-import { type ErrorCode, type Name, nameHash, utf8Length, writeUtf8, type Zxid } from '@zkl/wire';
+import { type ErrorCode, type Name, nameHash, utf8Length, writeUtf8, ZXID_ZERO } from '@zkl/wire';
 import { REGISTER_PARENT_PATH, REGISTER_PATH } from '../limits.js';
 import type { RegisterAnswer } from '../read-result-types.js';
 import { NO_SLOT } from '../store/slot-hash-index.js';
@@ -7,7 +7,6 @@ import type { ColumnStore } from '../store/column-store.js';
 import type { PathBytes } from '../history/change-history.js';
 import type { ChangeRecorder } from '../history/change-recorder.js';
 
-const ZXID_ZERO: Zxid = { epoch: 0, counter: 0 };
 const NO_BYTES = new Uint8Array(0);
 const REGISTER_PARENT = pathBytes(REGISTER_PARENT_PATH);
 const REGISTER = pathBytes(REGISTER_PATH);
@@ -108,9 +107,7 @@ export class Register {
 }
 
 function lastComponent(path: string, seed: number): Name {
-  const text = path.slice(path.lastIndexOf('/') + 1);
-  const bytes = new Uint8Array(utf8Length(text));
-  writeUtf8(text, bytes, 0);
+  const { bytes } = pathBytes(path.slice(path.lastIndexOf('/') + 1));
   return { bytes, start: 0, end: bytes.length, hash: nameHash(bytes, 0, bytes.length, seed) };
 }
 

@@ -121,7 +121,7 @@ export class WorkEstimator {
   /** Only a new quota has to measure its subtree. */
   #ofQuota(reader: CommandReader, max: number): number {
     const node = this.#find(reader);
-    return reader.quotaBits < 0 || this.#store.quotas.get(node) !== undefined ? 1 : this.#ofSubtree(node, max);
+    return reader.quota === null || this.#store.quotas.get(node) !== undefined ? 1 : this.#ofSubtree(node, max);
   }
 
   #ofSubtree(node: number, max: number): number {

@@ -21,7 +21,6 @@ import {
   type CommandReader,
   type ErrorCode,
   type ErrorResult,
-  type Quota,
   type Result,
   SET_RESULT_WORDS,
 } from '@zkl/wire';
@@ -185,7 +184,7 @@ export class WriteApplier {
     const node = this.#tree.find(reader.bytes, reader.pathStart, reader.pathEnd);
     if (node === undefined) return this.refuse('BAD_ARGUMENTS', reader, moment);
     if (node === NO_SLOT) return this.refuse('NO_NODE', reader, moment);
-    if (reader.quotaBits < 0) this.#store.setQuota(node, undefined);
+    if (reader.quota === null) this.#store.setQuota(node, undefined);
     else {
       const mode = this.#store.extras.mode(node);
       if (reader.keepsQuotas && mode !== MODE_PERSISTENT && mode !== MODE_CONTAINER)
@@ -194,7 +193,7 @@ export class WriteApplier {
       const used = isNew ? measureSubtree(this.#store.table, node, COUNT_NODES_MAX) : { count: 0, bytes: 0 };
       const isTooMuch = used === undefined || (isNew && quotas.count >= this.#limits.quotasMax);
       if (isTooMuch) return this.refuse('TOO_MANY_NODES', reader, moment);
-      this.#store.setQuota(node, quotaOf(reader));
+      this.#store.setQuota(node, reader.quota);
       if (reader.keepsQuotas) this.#store.makePersistent(node);
       if (isNew) quotas.fill(node, used.count, used.bytes);
     }
@@ -208,13 +207,4 @@ export class WriteApplier {
   refuse(code: ErrorCode, reader: CommandReader, moment: Moment): ErrorResult {
     return this.#tree.refuse(code, reader, moment);
   }
-}
-
-function quotaOf(reader: CommandReader): Quota {
-  return {
-    countSoft: reader.quotaBound(0),
-    countHard: reader.quotaBound(1),
-    bytesSoft: reader.quotaBound(2),
-    bytesHard: reader.quotaBound(3),
-  };
 }

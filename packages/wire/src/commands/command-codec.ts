@@ -1,6 +1,7 @@
 import { writeAcl, writeAuthIds } from '../acl/acl-codec.js';
 import { isOpenAcl } from '../acl/acl.js';
 import { ByteWriter } from '../encoding/byte-writer.js';
+import { COMMAND_KINDS } from './command-kinds.js';
 import * as k from './command-layout.js';
 import type {
   ClientCommand,
@@ -224,21 +225,9 @@ const CLIENT_KINDS: Readonly<Record<ClientCommand['kind'], number>> = {
   sessionClose: k.KIND_SESSION_CLOSE,
 };
 
-const SERVER_KINDS: Readonly<Record<Exclude<Command, ClientCommand>['kind'], number>> = {
-  setAcl: k.KIND_SET_ACL,
-  reap: k.KIND_REAP,
-  sessionAttach: k.KIND_SESSION_ATTACH,
-  sessionsExpire: k.KIND_SESSIONS_EXPIRE,
-  sessionsCheckpoint: k.KIND_SESSIONS_CHECKPOINT,
-  raiseLevel: r.KIND_RAISE_LEVEL,
-  setLimits: r.KIND_SET_LIMITS,
-  planLevel: r.KIND_PLAN_LEVEL,
-  nameHistory: r.KIND_NAME_HISTORY,
-};
-
 function kindOf(command: Command): number {
-  const serverKinds: Partial<Record<Command['kind'], number>> = SERVER_KINDS;
-  return serverKinds[command.kind] ?? clientKindOf(command as ClientCommand);
+  const hasVariants = command.kind === 'put' || command.kind === 'createWithParents';
+  return hasVariants ? clientKindOf(command) : COMMAND_KINDS[command.kind].number;
 }
 
 function sizeHint(command: Command): number {

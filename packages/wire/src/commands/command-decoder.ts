@@ -9,7 +9,6 @@ import {
   type CompareOperator,
   type CreateCommand,
   type NodeRef,
-  type Quota,
   type TransactionOperation,
   type WriteGuard,
   type WriteId,
@@ -94,7 +93,7 @@ function commandOf(reader: CommandReader, end: number): Command {
     case k.KIND_TRANSACTION:
       return transactionOf(reader, end);
     case k.KIND_SET_QUOTA:
-      return { kind: 'setQuota', path: pathOf(reader), quota: quotaOf(reader) };
+      return { kind: 'setQuota', path: pathOf(reader), quota: reader.quota };
     case k.KIND_SET_ACL:
       return { kind: 'setAcl', path: pathOf(reader), acl: aclOf(reader), expectedVersion };
     case k.KIND_SESSION_ATTACH:
@@ -133,16 +132,6 @@ function createOf(reader: CommandReader): CreateCommand {
   };
   const withTtl = reader.mode >= k.MODE_TTL ? { ...command, ttlMs: reader.ttlMs } : command;
   return reader.ifAbsent ? { ...withTtl, ifAbsent: true } : withTtl;
-}
-
-function quotaOf(reader: CommandReader): Quota | null {
-  if (reader.quotaBits < 0) return null;
-  return {
-    countSoft: reader.quotaBound(0),
-    countHard: reader.quotaBound(1),
-    bytesSoft: reader.quotaBound(2),
-    bytesHard: reader.quotaBound(3),
-  };
 }
 
 function listOf<T>(reader: CommandReader, end: number, readOne: (cursor: Cursor) => T): T[] {

@@ -1,5 +1,6 @@
 import { isEncodedOpenAcl, skipAcl, skipAuthIds, skipText } from '../acl/acl-codec.js';
 import * as k from './command-layout.js';
+import type { Quota } from './commands.js';
 import { CompareReader } from './compare-reader.js';
 import { Cursor } from '../encoding/cursor.js';
 import { CALLER_BYTES_MAX, CLIENT_ID_CHARS_MAX, SECRET_HASH_BYTES, SEQUENCE_MAX } from '../limits.js';
@@ -78,12 +79,8 @@ export class CommandReader {
   /** Whether a transaction has an advanceSequence step, and the operand of such a step. */
   advancesSequence = false;
   nextSequence = 0;
-  /**
-   * For setQuota: one bit for each limit that is present, or -1 to remove the quota. The next field
-   * is the offset of the first limit.
-   */
-  quotaBits = -1;
-  quotaStart = 0;
+  /** For setQuota: the new quota, or null to remove it. */
+  quota: Quota | null = null;
   /** The decoded command, if it is a {@link RuleCommand}. */
   rule: RuleCommand | undefined;
   readonly #in = new Cursor();
@@ -288,20 +285,11 @@ export class CommandReader {
     this.#readPath();
     if (!cursor.failed && countCodePoints(cursor.bytes, this.pathStart, this.pathEnd) < 0) cursor.fail();
     const flags = cursor.u8();
-    this.quotaBits = flags === 0 ? -1 : flags ^ k.QUOTA_PRESENT;
-    if (this.quotaBits >= 1 << QUOTA_BOUNDS) cursor.fail();
-    this.quotaStart = cursor.at;
-    for (let i = 0; i < QUOTA_BOUNDS; i++) if (this.quotaBits > 0 && (this.quotaBits & (1 << i)) !== 0) cursor.varint();
-  }
-
-  /** Returns the quota limit for a bit of `quotaBits`, or undefined if that limit is absent. */
-  quotaBound(bit: number): number | undefined {
-    if (this.quotaBits < 0 || (this.quotaBits & (1 << bit)) === 0) return undefined;
-    const cursor = this.#in;
-    cursor.reset(this.bytes, this.quotaStart, this.bytes.length);
-    let value = 0;
-    for (let i = 0; i <= bit; i++) if ((this.quotaBits & (1 << i)) !== 0) value = cursor.varint();
-    return value;
+    this.quota = null;
+    if (flags === 0) return;
+    if ((flags ^ k.QUOTA_PRESENT) >= 1 << QUOTA_BOUNDS) cursor.fail();
+    const bound = (bit: number): number | undefined => ((flags & (1 << bit)) === 0 ? undefined : cursor.varint());
+    this.quota = { countSoft: bound(0), countHard: bound(1), bytesSoft: bound(2), bytesHard: bound(3) };
   }
 
   #readWriteId(): void {

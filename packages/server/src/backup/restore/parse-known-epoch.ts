@@ -32,6 +32,6 @@ function epochOfToken(given: bigint | string): number {
   return epoch;
 }
 
-function refuse(message: string): never {
+export function refuse(message: string): never {
   throw new ServerError('CONFIGURATION', message);
 }

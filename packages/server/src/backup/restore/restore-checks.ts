@@ -11,7 +11,7 @@ import { toServerError } from '../../base/errors/to-server-error.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 import { formatAddress, idsOf } from '../../options/parse-member-addresses.js';
 import { limitsToRaise } from '../../options/message-sizes.js';
-import { knownEpochOf } from './parse-known-epoch.js';
+import { knownEpochOf, refuse } from './parse-known-epoch.js';
 import type { RestoreRequest } from './restore-types.js';
 import type { Source } from './source-state.js';
 
@@ -198,8 +198,4 @@ export function reasonOf(error: unknown): Pick<ServerError, 'code' | 'message'> 
       message: `${message}: check the path, and the permissions of the user who runs the restore`,
     };
   return { code: 'DISK', message: `${message}: check the disk` };
-}
-
-function refuse(message: string): never {
-  throw new ServerError('CONFIGURATION', message);
 }

@@ -11,6 +11,7 @@ import { ZnodeStateMachine } from '@zkl/state-machine';
 import type { ClusterLimits, LevelPlan } from '@zkl/wire';
 import type { MemberAddress } from '../../../options/parse-member-addresses.js';
 import { hexOf } from '../../../replica/generate-ids.js';
+import { idOf } from '../../backup-file.js';
 import type { Source } from '../source-state.js';
 
 interface Head {
@@ -51,10 +52,7 @@ export async function decodeSource(stream: AsyncIterable<Buffer>): Promise<Sourc
     yield* { [Symbol.asyncIterator]: () => chunks };
   }
   const state = new ZnodeStateMachine({ limits: head.firstLimits, hashSeed: randomInt(2 ** 32) });
-  const [historyId, parentId] = [head.historyId, head.parentId].map((hex) =>
-    hex === undefined ? undefined : Uint8Array.from(Buffer.from(hex, 'hex')),
-  );
-  state.recall({ historyId, parentId, plan: head.plan });
+  state.recall({ historyId: idOf(head.historyId), parentId: idOf(head.parentId), plan: head.plan });
   await state.restore(snapshot());
   if (state.digest !== head.digest) throw new Error("the state's digest differs from the sender's");
   return { ...head.source, members: new Map(head.members), state };
