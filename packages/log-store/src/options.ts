@@ -1,7 +1,5 @@
 import { randomInt } from 'node:crypto';
 import type { Disk } from './disk/disk.js';
-import { invariant } from './base/errors.js';
-import { CONTROL_RESERVE_BYTES, SEGMENT_HEADER_BYTES } from './base/format.js';
 import { nodeDisk } from './disk/node-disk.js';
 
 export interface FileLogStoreOptions {
@@ -54,6 +52,7 @@ export type StoreSettings = {
   readonly [Key in keyof FileLogStoreOptions]-?: Exclude<FileLogStoreOptions[Key], undefined>;
 };
 
+/** Leaves space for frames beside a segment's header and its control reserve. */
 export const SEGMENT_BYTES_MIN = 4096;
 
 const MEBIBYTE = 1024 * 1024;
@@ -73,10 +72,6 @@ export function settingsOf(options: FileLogStoreOptions): StoreSettings {
     onSynced: options.onSynced ?? ((): void => undefined),
     onNotice: options.onNotice ?? ((): void => undefined),
   };
-  invariant(
-    SEGMENT_BYTES_MIN > SEGMENT_HEADER_BYTES + CONTROL_RESERVE_BYTES,
-    'the minimum segment size leaves no space for frames',
-  );
   if (!Number.isInteger(settings.segmentBytes) || settings.segmentBytes < SEGMENT_BYTES_MIN)
     throw new RangeError(`segmentBytes must be at least ${SEGMENT_BYTES_MIN}, and an integer`);
   // Recovery reads a segment in one call, which Node.js limits.

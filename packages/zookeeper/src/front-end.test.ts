@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { SIGNATURES } from './front-end.js';
+import { WORDS } from './four-letter-words.js';
 import type { HostStatus } from './host-interface.js';
 import { MemoryHost, requests as r } from './testing/index.js';
 
@@ -57,7 +57,7 @@ describe('four-letter words', () => {
 
   it('need the right observe, except for ruok and isro', () => {
     const host = new MemoryHost();
-    expect(SIGNATURES.slice(1).map((text) => word(host, text.toString()))).toEqual([
+    expect(WORDS.map((text) => word(host, text))).toEqual([
       ...['imok', 'rw'],
       ...['srvr', 'stat', 'mntr', 'conf', 'envi'].map(
         (text) => `${text} is not executed because it is not in the whitelist.\n`,

@@ -12,12 +12,6 @@ import { WatchTable } from './watches/watch-table.js';
 /** A closed connection with this much unsent output is reset, since no budget counts it. */
 const LINGER_BYTES_MAX = 4 * 1_048_576;
 
-/**
- * A connection speaks this protocol if it starts with one of these byte sequences: the length of a
- * connect request, which is below 256, or a four-letter word.
- */
-export const SIGNATURES: readonly Buffer[] = [Buffer.alloc(3), ...WORDS.map((word) => Buffer.from(word))];
-
 /** Serves ZooKeeper clients and four-letter words during one run of a server. */
 export class FrontEnd<Socket extends ClientSocket = ClientSocket> {
   readonly #host: Host<Socket>;

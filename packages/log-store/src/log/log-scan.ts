@@ -50,7 +50,6 @@ export interface ScannedSegment {
  */
 export interface LogFault {
   readonly segment: ScannedSegment;
-  readonly offset: number;
   readonly reason: string;
   /** The whole blocks at the beginning of the unreadable frame. */
   readonly blocks: readonly Block[];
@@ -289,7 +288,7 @@ function reasonOf(segment: ScannedSegment): string {
 
 function faultOf(segment: ScannedSegment, reason: string): LogFault {
   const blocks = segment.tail.kind === 'clean' ? [] : segment.tail.blocks;
-  return { segment, offset: segment.file?.end ?? 0, reason, blocks };
+  return { segment, reason, blocks };
 }
 
 /** Whether the scanned log ends before `mark`, a position up to which it is known to be durable. */
