@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
 import { chmod, mkdtemp, open, readdir, rename, rm, symlink } from 'node:fs/promises';
-import { connect, createServer, type Server } from 'node:net';
+import { connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -75,13 +76,15 @@ async function createSocket(
   const unfinished = name + TEMPORARY_SUFFIX;
   const server = createServer((connection) => connection.destroy());
   try {
-    await listen(server, `${shortPath}/${unfinished}`);
+    await once(server.listen({ path: `${shortPath}/${unfinished}`, exclusive: true }), 'listening');
   } catch (error) {
     if (isOutOfDescriptors(error)) throw error;
     // The file system does not support sockets, or is full. Other lock sockets can still be
     // checked.
     return { name, missing: systemCodeOf(error) ?? String(error), release: () => Promise.resolve() };
   }
+  // Ignore accept errors such as EMFILE: the connecting process has already seen the lock.
+  server.on('error', () => undefined).unref();
   const release = async (): Promise<void> => {
     await rm(`${directory}/${name}`, { force: true });
     await new Promise<void>((resolve) => server.close(() => resolve()));
@@ -96,19 +99,6 @@ async function createSocket(
     throw error;
   }
   return { name, missing: undefined, release };
-}
-
-function listen(server: Server, path: string): Promise<void> {
-  return new Promise((resolve, reject) => {
-    server.once('error', reject);
-    server.listen({ path, exclusive: true }, () => {
-      server.off('error', reject);
-      // Ignore accept errors such as EMFILE: the connecting process has already seen the lock.
-      server.on('error', () => undefined);
-      server.unref();
-      resolve();
-    });
-  });
 }
 
 async function isHeldByOthers(directory: string, shortPath: string, own: string): Promise<boolean> {
