@@ -104,7 +104,7 @@ describe('saveBackup', () => {
     const stream = new PassThrough();
     script = [{}, LOST];
     await saveBackup(client, stream);
-    expect(stream.read()).toEqual(CONTENT);
+    expect(stream.read(stream.readableLength)).toEqual(CONTENT);
     script = [{}, {}, LOST];
     await expect(saveBackup(client, stream)).rejects.toMatchObject({ code: 'CONNECTION_LOSS' });
   });
