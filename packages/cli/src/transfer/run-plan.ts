@@ -40,8 +40,8 @@ export interface Job extends SourceTraits {
   readonly inspect?: (step: Step) => void;
   /** Called before the first of several transactions. Returns what to do if the command stops. */
   readonly beforeSplit?: () => Promise<string>;
-  /** Called after each transaction, with the number of writes in it. */
-  readonly onCommitted?: (writes: number) => void;
+  /** Called after each transaction, with its last write, which may create a missing ancestor. */
+  readonly onCommitted?: (last: Step) => void;
   /** Called after the last write, with its zxid. Throws if the result is not the wanted one. */
   readonly verify?: (zxid: bigint) => Promise<void>;
   /** Called before the first write, once the differences have been printed. Throws to stop. */
@@ -193,10 +193,10 @@ async function write(
     await writeChanges(await context.connection.client(), writes, {
       call: callOptions(context),
       onSplit: announce,
-      onCommitted: (writesCommitted, zxid) => {
+      onCommitted: (batch, zxid) => {
         Object.assign(written, { zxid, transactions: written.transactions + 1 });
-        job.onCommitted?.(writesCommitted);
-        show((done += writesCommitted));
+        job.onCommitted?.(batch.at(-1)!);
+        show((done += batch.length));
       },
     });
     await job.verify?.(written.zxid);

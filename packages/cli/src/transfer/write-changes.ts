@@ -46,8 +46,8 @@ export class Batcher {
 
 export interface WriteOptions {
   readonly call: CallOptions;
-  /** Called after each transaction, with the number of writes in it. */
-  readonly onCommitted: (writes: number, zxid: bigint) => void;
+  /** Called after each transaction, with its writes. */
+  readonly onCommitted: (writes: readonly Step[], zxid: bigint) => void;
   /** Called before a transaction is split because the servers have a lower size limit. */
   readonly onSplit: () => Promise<void>;
 }
@@ -87,7 +87,7 @@ async function commit(client: Client, batch: readonly Step[], options: WriteOpti
   for (const step of batch) addOperation(transaction, step);
   try {
     const { branch, zxid } = await transaction.otherwise().commit(call);
-    if (branch === 'then') return onCommitted(batch.length, zxid);
+    if (branch === 'then') return onCommitted(batch, zxid);
   } catch (error) {
     if (!isZklError(error)) throw error;
     const middle = error.code === 'MESSAGE_TOO_LARGE' && error.outcome === 'rejected' ? middleOf(batch) : 0;

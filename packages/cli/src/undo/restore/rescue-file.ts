@@ -25,8 +25,8 @@ const OUTCOME_TIMEOUT_MS = 2_000;
 export class RescueFile {
   /** How to use the file, as a sentence with a leading space. Empty until it is saved. */
   hint = '';
-  /** The number of writes that are known to be committed. */
-  committed = 0;
+  /** The last write that is known to be committed. */
+  lastCommitted: Step | undefined;
   readonly #context: Context;
   readonly #root: string;
   readonly #steps: () => Iterable<Step>;
@@ -81,8 +81,13 @@ export class RescueFile {
   }
 
   *#remaining(): Generator<Step> {
-    let count = 0;
-    for (const step of this.#steps()) if (isWrite(step) && ++count > this.committed) yield step;
+    const last = this.lastCommitted;
+    // The missing ancestors of the root are written first, and are not among the steps.
+    let isRemaining = last === undefined || last.path.length < this.#root.length;
+    for (const step of this.#steps()) {
+      if (isRemaining && isWrite(step)) yield step;
+      isRemaining ||= step.kind === last?.kind && step.path === last.path;
+    }
   }
 
   /**

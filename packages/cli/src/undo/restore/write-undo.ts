@@ -74,7 +74,7 @@ export async function writeUndo(context: Context, undo: Undo): Promise<number> {
         if (!past.isBackup) await rescue.save();
         return `If the command stops, run ${again}.${rescue.hint}`;
       },
-      onCommitted: (writes) => (rescue.committed += writes),
+      onCommitted: (last) => (rescue.lastCommitted = last),
       verify: async (zxid) => {
         // In a revert, others may write anywhere, and each transaction has guarded its own znodes.
         if (past.only === undefined)
