@@ -1,5 +1,6 @@
 /** Exit code 0 promises that all is well. In each test here, something is not. */
 import { execFile, execFileSync } from 'node:child_process';
+import fs from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
@@ -9,6 +10,7 @@ import { Schedules, ZklError } from '@zkl/client-sdk';
 import { afterAll, afterEach, describe, expect, test, vi } from 'vitest';
 import { type Environment, main } from '../../packages/cli/src/main.js';
 import { ClusterAccess } from '../../packages/client-sdk/src/engine/cluster-access.js';
+import { replace } from '../../packages/log-store/src/testing/stub-node-builtins.js';
 import { Cleanup } from '../support/cleanup.js';
 import { storeJob } from '../support/stored-job.js';
 import { startZkl } from './run-zkl.js';
@@ -124,6 +126,20 @@ test('`create` without data neither ignores nor consumes its standard input', { 
     stderr: expect.stringContaining('standard input is redirected') as string,
   });
   expect(await client.exists(path)).toBeUndefined();
+});
+
+test.for([
+  ['a file with data', 'echo value > input', 2],
+  ['a pipe', 'mkfifo input', 2],
+  ['an empty file', ': > input', 0],
+  ['/dev/null', 'ln -s /dev/null input', 0],
+] as const)('`create` without data checks an input that is %s', { tags: 'posix' }, async ([, script, code]) => {
+  const [path, cwd] = [site.newPath(), await site.files({})];
+  execFileSync('sh', ['-c', script], { cwd });
+  const { fstatSync } = fs;
+  replace(fs, 'fstatSync', (fd: number) => (fd === 0 ? fs.statSync(join(cwd, 'input')) : fstatSync(fd)));
+  expect((await site.run(['create', path])).code).toBe(code);
+  expect((await client.exists(path)) !== undefined).toBe(code === 0);
 });
 
 describe.for(['apply', 'import'])('`%s`', (command) => {

@@ -1,5 +1,6 @@
 /** An `undo` of several transactions keeps what it has yet to restore in a file for `import`. */
-import { copyFile, readdir, stat } from 'node:fs/promises';
+import { copyFileSync, readdirSync } from 'node:fs';
+import { copyFile, readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { enqueue, fencedSet, Queue, ZklError } from '@zkl/client-sdk';
 import { afterAll, afterEach, beforeEach, expect, test, vi } from 'vitest';
@@ -26,6 +27,7 @@ const failure = (code: ZklError['code'], outcome: ZklError['outcome']) =>
 /** Runs `undo` as if the server took only half of its writes at once. The hooks count the halves. */
 function undoInHalves(root: string, at: bigint, hooks: Hooks = {}) {
   return site.run(['undo', root, '--at', String(at)], {
+    ...hooks,
     beforeCommit(count, interrupt) {
       if (count === 1) throw failure('MESSAGE_TOO_LARGE', 'rejected');
       return hooks.beforeCommit?.(count - 1, interrupt);
@@ -63,6 +65,25 @@ test('the file has the remaining values, and neither the restored ones nor those
   expect(await site.dump(root)).toEqual({ '.': null, a: 'later', b: 'later', c: 'later', d: 'old', e: 'later' });
 });
 
+test('the file lacks a restored root by the time that the failure is printed', async () => {
+  const [root, at] = [await site.tree({ '.': 'old', a: 'old' }), await now()];
+  await client.transaction().set(root, 'wrong').set(`${root}/a`, 'wrong').commit();
+  const copy = join(site.directory, 'printed.json');
+  const onOutput = (text: string) =>
+    text.includes('PARTIAL') &&
+    copyFileSync(
+      join(
+        temporary,
+        readdirSync(temporary).find((name) => /^zkl-undo-\w+\.json$/.test(name))!,
+      ),
+      copy,
+    );
+  await undoInHalves(root, at, { ...STOP_AT_SECOND_HALF, onOutput });
+  await client.set(root, 'later');
+  await importFrom(root, copy);
+  expect(await site.dump(root)).toEqual({ '.': 'later', a: 'old' });
+});
+
 test.for([
   ['duringCommit', 'was applied'],
   ['beforeCommit', 'was not applied'],
@@ -79,6 +100,20 @@ test.for([
   const values = await site.dump(root);
   expect(values).toMatchObject(numbered(8));
   expect(Object.values(values).includes('item')).toBe(hook === 'beforeCommit');
+});
+
+test('the file lacks an applied item that follows 1,024 unchanged znodes', async () => {
+  const root = await site.tree({});
+  const filling = client.transaction();
+  for (const name of Object.keys(numbered(1_024))) filling.create(`${root}/${name}`);
+  await filling.commit();
+  await Promise.all(Object.keys(numbered(8)).map((name) => client.put(`${root}/z/${name}`, 'old')));
+  await enqueue(client, `${root}/z/0`, 'item');
+  const at = await now();
+  await client.deleteRecursive(`${root}/z`);
+  await undoInHalves(root, at, { duringCommit: () => Promise.reject(failure('TIMEOUT', 'unknown')) });
+  const [item] = (await client.listChildren(`${root}/z/0/items`)).children;
+  expect(await readFile(await rescueFile(), 'utf8')).not.toContain(item!.name);
 });
 
 test("the file of a killed undo lowers no token, and does not rewind a job's record", async () => {
@@ -110,8 +145,8 @@ test('only its owner may read the file', { tags: 'posix' }, async () => {
 
 test('no file stays if everything or nothing was written', async () => {
   expect((await undoInHalves(...(await deletedTree()))).code).toBe(0);
-  const beforeCommit = () => Promise.reject(failure('NO_AUTH', 'rejected'));
-  expect((await undoInHalves(...(await deletedTree()), { beforeCommit })).code).toBe(1);
+  const [root, at] = await deletedTree();
+  expect((await undoInHalves(root, at, { beforeCommit: () => client.create(root) })).code).toBe(1);
   expect(await readdir(temporary)).toEqual([]);
 });
 

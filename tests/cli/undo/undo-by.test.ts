@@ -81,6 +81,14 @@ test('the command that reverses --by leaves the other clients alone too', async 
   expect(await site.dump(root)).toEqual({ '.': null, a: 'wrong', c: 'good', status: '6' });
 });
 
+test('the command that reverses --by leaves a write that came between its read and its write', async () => {
+  const { root, beat } = await mistake();
+  const words = ['undo', root, ...listed((await site.run(['history', root, '-R'])).stderr)];
+  const { stderr } = await site.run(words, { beforeCommit: beat });
+  expect((await site.run(printed(stderr))).code).toBe(0);
+  expect(await site.dump(root)).toEqual({ '.': null, a: 'wrong', c: 'good', status: '6' });
+});
+
 /** Answers the two questions of a bare `undo`. */
 function choosing(lines: string) {
   const answers = [lines, 'y'];

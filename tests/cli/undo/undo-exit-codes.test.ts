@@ -89,6 +89,7 @@ test.for([
     const ask = async () => (name && (await client.put(`${root}/${name}`, 'theirs')), answer);
     const result = await site.run(['undo', root, '--at', at], { ask });
     expect(result).toMatchObject({ ...ending(1, code), stdout: expect.stringContaining('+"on"') as unknown });
+    expect(result.stderr).toContain(`${root} on the cluster`);
     expect((await client.get(root)).text()).toBe('oops');
   },
 );

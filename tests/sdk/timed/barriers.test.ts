@@ -159,6 +159,44 @@ it('a participant that has missed changes waits until the barrier is open', asyn
   expect(await admin.exists('/round/open')).toBeUndefined();
 });
 
+it('a participant that has missed the opening of the barrier enters', async ({ admin, sessions }) => {
+  const first = await participant(admin);
+  vi.spyOn(sessions[0]!, 'exists').mockImplementation(async (path) => {
+    if (path !== '/round/open') return admin.exists(path);
+    vi.restoreAllMocks();
+    await settle();
+    await admin.create('/round/open');
+    await overflowHistory(admin);
+    return undefined;
+  });
+  await first.enter({ timeoutMs: 10_000 });
+});
+
+it('the end of the previous round does not release a participant', async ({ admin, sessions }) => {
+  const first = await participant(admin);
+  await admin.put('/round/open', '');
+  vi.spyOn(sessions[0]!, 'exists').mockImplementation(async (path) => {
+    if (path === '/round/open') await admin.delete(path);
+    return admin.exists(path);
+  });
+  await expect(first.enter({ timeoutMs: 1_000 })).rejects.toMatchObject({ name: 'TimeoutError' });
+});
+
+it('a leave that resolves late does not end the next round', async ({ admin, sessions, childrenOf }) => {
+  const only = await participant(admin, 1);
+  await only.enter();
+  vi.spyOn(sessions[0]!, 'listChildren').mockImplementationOnce((path) =>
+    admin.listChildren(path).finally(() => sleep(1_000)),
+  );
+  const late = only.leave();
+  await settle();
+  await only.leave();
+  await only.enter();
+  await late;
+  await only.leave();
+  expect(await childrenOf('/round/members')).toEqual([]);
+});
+
 it('a replacement enters a running round at once, and the others wait for it', async ({ admin, sessions }) => {
   const [lost, slow, fast] = [await participant(admin, 3), await participant(admin, 3), await participant(admin, 3)];
   await Promise.all([lost.enter(), slow.enter(), fast.enter()]);

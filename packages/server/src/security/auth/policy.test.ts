@@ -20,6 +20,7 @@ describe('a policy file', () => {
     ['grants: [', 'invalid YAML'],
     ['enforce: true\ngrants:\u00a0[]', 'line 2 contains a no-break space'],
     ['grants: []\n---\nenforce: false', 'must contain one YAML document'],
+    ['enforce: false\n...\ngrants: []', 'must contain one YAML document'],
     ['grants: []\ngrants: []', ':2: "grants" appears twice'],
     ['grants: all', 'must be a list'],
     ['callers: { a: { subject: { b: c } } }', 'must be a single string'],
