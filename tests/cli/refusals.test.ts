@@ -109,6 +109,17 @@ describe('a held lock', () => {
     expect(await site.dump(root)).toEqual({ '.': null, 'lock-0000000000': null });
   });
 
+  test('is found behind an empty page of the listing', async () => {
+    const root = await site.tree({});
+    await using session = await client.session();
+    await new Lock(session, `${root}/lock`).acquire();
+    const page = await new Inspector(client).listLocks(root);
+    using _ = vi
+      .spyOn(Inspector.prototype, 'listLocks')
+      .mockImplementation((_, options) => Promise.resolve(options?.cursor ? page : { ...page, locks: [], next: 'a' }));
+    await expectRefused(root, ['rm', '-r', root], 'LOCK_HELD', '--break-locks');
+  });
+
   test('stops nothing beside it, or after its release', async () => {
     const root = await site.tree({ lock: null, 'lock-settings': '1' });
     await using session = await client.session();
