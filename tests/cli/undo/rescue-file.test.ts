@@ -24,7 +24,7 @@ const importFrom = async (root: string, file: string) =>
 const failure = (code: ZklError['code'], outcome: ZklError['outcome']) =>
   new ZklError({ code, outcome, message: 'Injected' });
 
-/** Runs `undo` as if the server took only half of its writes at once. The hooks count the halves. */
+/** Runs `undo` as if the server took only half of its writes at once. Hooks count the halves. */
 function undoInHalves(root: string, at: bigint, hooks: Hooks = {}) {
   return site.run(['undo', root, '--at', String(at)], {
     ...hooks,
