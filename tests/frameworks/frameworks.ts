@@ -59,7 +59,7 @@ const vite: Framework = {
   files: (version) =>
     bundledProject({
       ...guideFiles(['zkl.ts'], version),
-      'subtree-entry.ts': `
+      'entry.ts': `
       import { withLock } from '@zkl/client-sdk';
       import { placeOrder } from './orders';
       import { client, getFlags } from './zkl';
@@ -78,7 +78,7 @@ const vite: Framework = {
         plugins: [{ name: 'render', configureServer }],
       };`,
     }),
-  build: [TYPE_CHECK, [VITE, 'build', '--ssr', 'subtree-entry.ts']],
+  build: [TYPE_CHECK, [VITE, 'build', '--ssr', 'entry.ts']],
   development: [VITE],
   onSave: 'reload',
 };
