@@ -15,7 +15,10 @@ const run = fc.record({
 
 const records: FuzzTarget = {
   name: 'job-records',
-  covers: ['packages/client-sdk/src/recipes/schedule/record/job-record.ts'],
+  covers: [
+    'packages/client-sdk/src/recipes/schedule/record/job-record.ts',
+    'packages/client-sdk/src/recipes/internal/parse-object.ts',
+  ],
   valid: fc
     .record({ nextAt: time, plannedAt: time, current: run, runs: fc.array(run, { maxLength: 3 }) })
     .map((fields) => bytesOfText(JSON.stringify({ format: 1, cron: '0 3 * * *', timeZone: 'UTC', ...fields }))),
