@@ -9,7 +9,7 @@ const NOT_IGNORED = 1;
 
 /**
  * Makes git ignore each new secret that it would commit, without a change to the user's own
- * `.gitignore`. The user is told, because `git clean -X` deletes ignored files.
+ * `.gitignore`. It prints a note, because `git clean -X` deletes ignored files.
  */
 export async function hideFromGit(output: Output, ...files: readonly string[]): Promise<void> {
   for (const file of files.filter(isVisibleToGit)) {
