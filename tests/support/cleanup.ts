@@ -1,13 +1,20 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { drainOf } from '@zkl/client-sdk/internal';
-import { ZklClient } from '../../packages/client-sdk/src/client/zkl-client.js';
+import type { Drain } from '@zkl/client-sdk/internal';
+
+/** The registered symbol finds a client of any build, which `instanceof` would not. */
+const INTERNALS = Symbol.for('zkl.internals');
+
+interface Resource {
+  readonly [INTERNALS]?: { readonly session?: unknown; readonly drain?: Partial<Drain> };
+}
 
 /** Lets a client close without waiting for the handles that a test still holds. */
 export function abandonHandles(resource: object): void {
-  // The client of an earlier release has another class, and does not wait.
-  if (resource instanceof ZklClient) drainOf(resource).abandonHandles();
+  const internals = (resource as Resource)[INTERNALS];
+  // A session shares its client's drain. The client of an earlier release does not wait.
+  if (internals?.session === undefined) internals?.drain?.abandonHandles?.();
 }
 
 /** Releases what a test has created (servers, directories, clients), in reverse order. */
