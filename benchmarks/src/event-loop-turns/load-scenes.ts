@@ -16,7 +16,7 @@ export const LOAD_SCENES: Readonly<Record<string, Scene>> = {
   'restart-ttl': restartWith('TTL znodes', { mode: 'ttl', ttlMs: DAY_MS }),
   policy: {
     title: 'grants of a policy are reloaded',
-    size: 20_000,
+    size: 10_000,
     policy: policyOf(2),
     async play({ cluster, size, measure }) {
       const reloads = (): number[] =>
