@@ -13,7 +13,7 @@ import { ClusterAccess } from '../../packages/client-sdk/src/engine/cluster-acce
 import { replace } from '../../packages/log-store/src/testing/stub-node-builtins.js';
 import { Cleanup } from '../support/cleanup.js';
 import { storeJob } from '../support/stored-job.js';
-import { startZkl } from './run-zkl.js';
+import { startZkl, zkl } from './run-zkl.js';
 import { numbered, startSite } from './transfer/transfer-site.js';
 
 const cleanup = new Cleanup();
@@ -115,6 +115,13 @@ test.for([
   const code = await main(['--endpoints', site.endpoint], environment);
   expect({ code, stderr: await text(stdout.end()) }).toMatchObject(failure(1, message!));
   expect(await site.dump(root)).toEqual({ '.': null, a: '1' });
+});
+
+test('`create` without data does not ignore the input from child_process', async () => {
+  const path = site.newPath();
+  const result = await zkl(['create', path, '--endpoints', site.endpoint], { stdin: 'value' });
+  expect(result).toMatchObject(failure(2, 'standard input is redirected'));
+  expect(await client.exists(path)).toBeUndefined();
 });
 
 test('`create` without data neither ignores nor consumes its standard input', { tags: 'posix' }, async () => {

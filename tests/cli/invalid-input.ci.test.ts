@@ -86,9 +86,16 @@ describe.skipIf(process.platform !== 'linux')('standard input', () => {
     expect((await sh(script)).stderr).toMatch(/^zkl-server: CONFIGURATION: port = "x"/);
   });
 
-  test('from child_process is accepted', async () => {
+  test('from child_process is accepted without data', async () => {
     const { command, args, options } = program();
     for (const words of ['get /flag', 'create /empty'])
       expect((await promisify(execFile)(command, [...args, ...words.split(' ')], options)).stderr).toBe('');
+  });
+
+  test('from child_process leaves a shell that shares it no half of a line', async () => {
+    const { command, args, options } = program();
+    const running = promisify(execFile)('bash', ['-s', command, ...args], options);
+    running.child.stdin!.end(`"$@" create /refused\n${'echo the next line\n'.repeat(50_000)}`);
+    await expect(running).rejects.toMatchObject({ code: 2, stdout: '' });
   });
 });

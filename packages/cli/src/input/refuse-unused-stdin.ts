@@ -1,20 +1,35 @@
 import { fstatSync } from 'node:fs';
+import { finished } from 'node:stream/promises';
+import { setImmediate, setTimeout as delay } from 'node:timers/promises';
 import { UsageError } from '../output/explain-error.js';
+
+/** How long a refused input is read on, so that a shell that shares it finds no half of a line. */
+const DISCARD_MS = 1_000;
 
 /**
  * For a command that would store no data, although its standard input may have been meant as that.
- * It reads nothing, and so cannot tell whether a pipe is empty: a loop or a shell that shares the
- * pipe would lose its next lines, and could run the first half of one.
  *
- * @throws UsageError if the input is a pipeline, or a file that is not empty.
+ * @throws UsageError if the input is a pipeline, or has data.
  */
-export function refuseIgnoredInput(): void {
-  const input = fstatSync(0);
-  // `child_process` gives each child an idle socket, or on Windows an idle pipe.
-  const isPipeline = input.isFIFO() && process.platform !== 'win32';
-  if (!isPipeline && !(input.isFile() && input.size > 0)) return;
+export async function refuseIgnoredInput(): Promise<void> {
+  if (!(await mayHaveData())) return;
   throw new UsageError(
     'there is no data argument, and standard input is redirected',
     'To store the input, pass --from-file -. For a znode without data, add < /dev/null.',
   );
+}
+
+async function mayHaveData(): Promise<boolean> {
+  const stats = fstatSync(0);
+  // Node.js cannot peek, and a loop or a shell that shares a pipeline would lose its next lines.
+  if (stats.isFIFO() && process.platform !== 'win32') return true;
+  if (!stats.isFIFO() && !stats.isSocket()) return stats.isFile() && stats.size > 0;
+  // `child_process` gives each child a socket, or on Windows a pipe, which is usually idle.
+  let hasData = false;
+  const input = process.stdin.on('data', () => (hasData = true));
+  // On a busy machine the timer can fire before the first read.
+  await delay(1).then(() => setImmediate());
+  if (hasData) await finished(input, { writable: false, signal: AbortSignal.timeout(DISCARD_MS) }).catch(() => {});
+  input.destroy();
+  return hasData;
 }

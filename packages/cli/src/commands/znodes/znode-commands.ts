@@ -132,7 +132,7 @@ export const znodeCommands: readonly CommandSpec[] = [
     run: async (context, [path = '', word], options) => {
       const mode = createMode(options);
       const data = await readData(context, path, word, options);
-      if (data === undefined && !context.shell) refuseIgnoredInput();
+      if (data === undefined && !context.shell) await refuseIgnoredInput();
       const session = mode.mode === 'ephemeral' ? await useSession(context, options) : undefined;
       const calls = session ?? (await context.connection.client());
       const flags = { ifAbsent: options.ifAbsent === true, parents: options.parents === true };
