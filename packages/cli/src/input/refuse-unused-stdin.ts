@@ -3,6 +3,8 @@ import { finished } from 'node:stream/promises';
 import { setImmediate, setTimeout as delay } from 'node:timers/promises';
 import { UsageError } from '../output/explain-error.js';
 
+/** How long data may take to appear. Windows reads a pipe in another thread. */
+const FIRST_READ_MS = 50;
 /** How long a refused input is read on, so that a shell that shares it finds no half of a line. */
 const DISCARD_MS = 1_000;
 
@@ -23,12 +25,14 @@ async function mayHaveData(): Promise<boolean> {
   const stats = fstatSync(0);
   // Node.js cannot peek, and a loop or a shell that shares a pipeline would lose its next lines.
   if (stats.isFIFO() && process.platform !== 'win32') return true;
-  if (!stats.isFIFO() && !stats.isSocket()) return stats.isFile() && stats.size > 0;
+  if (stats.isFile()) return stats.size > 0;
+  // By exclusion, because on Windows `isFIFO` and `isSocket` are false for a pipe.
+  if (stats.isCharacterDevice()) return false;
   // `child_process` gives each child a socket, or on Windows a pipe, which is usually idle.
   let hasData = false;
   const input = process.stdin.on('data', () => (hasData = true));
   // On a busy machine the timer can fire before the first read.
-  await delay(1).then(() => setImmediate());
+  await delay(FIRST_READ_MS).then(() => setImmediate());
   if (hasData) await finished(input, { writable: false, signal: AbortSignal.timeout(DISCARD_MS) }).catch(() => {});
   input.destroy();
   return hasData;
