@@ -33,7 +33,10 @@ async function mayHaveData(): Promise<boolean> {
   const input = process.stdin.on('data', () => (hasData = true));
   // On a busy machine the timer can fire before the first read.
   await delay(FIRST_READ_MS).then(() => setImmediate());
-  if (hasData) await finished(input, { writable: false, signal: AbortSignal.timeout(DISCARD_MS) }).catch(() => {});
+  if (hasData) {
+    const ended = finished(input, { writable: false }).catch(() => {});
+    await Promise.race([ended, delay(DISCARD_MS, undefined, { ref: false })]);
+  }
   input.destroy();
   return hasData;
 }
