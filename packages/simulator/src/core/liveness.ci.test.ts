@@ -11,3 +11,8 @@ it('permanent faults spare a quorum of a member list that is committed but not y
   const { failures } = await runMany(CORE_LEVEL, { from: 1_008_469_749, seeds: 1, liveness: true });
   expect(failures.map(({ failure }) => failure?.message)).toEqual([]);
 });
+
+it('a leader with a hung disk steps down although the last ack of a waiting follower was slow', async () => {
+  const { failures } = await runMany(CORE_LEVEL, { from: 1_008_660_388, seeds: 1, liveness: true });
+  expect(failures.map(({ failure }) => failure?.message)).toEqual([]);
+});

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { createContext, zxidOf } from '../../testing/sample-core-context.js';
-import { hasSlowLinks } from './step-down.js';
+import { blocksQuorum, hasSlowLinks } from './step-down.js';
 import { LearnerProgress } from '../learner-progress.js';
 import { DEFAULT_TICKS } from '../tick-timeouts.js';
 
@@ -60,4 +60,21 @@ it('a leader steps down if large values saturate links of half the supported ban
 
 it('a leader stays if its links are fast enough, but acks wait behind forwarded writes', () => {
   expect(hasSlowLinks(leaderWith([5, 5], { blockBytes: 1_000_000, lateAckTicks: 3 * SECOND }))).toBe(false);
+});
+
+it.each([
+  { aheadAck: 0.5, waitingAck: 0.5, seconds: 1.5, stepsDown: true },
+  { aheadAck: 0.5, waitingAck: 1, seconds: 3.5, stepsDown: false },
+  { aheadAck: 0.5, waitingAck: 3_600, seconds: 4, stepsDown: true },
+  { aheadAck: 1, waitingAck: 0.5, seconds: 3_600, stepsDown: false },
+])('a leader with a hung disk forgets only the slow ack of a follower that waits for a read: %j', (each) => {
+  const ctx = createContext({}, { ticks: DEFAULT_TICKS });
+  const [ahead, waiting] = [1, 3].map((id) => new LearnerProgress(id, 1, 'voter', 4, ctx));
+  Object.assign(ahead!, { synced: true, durable: ctx.last, ackTicks: each.aheadAck * SECOND });
+  Object.assign(waiting!, { stage: 'history', ackTicks: each.waitingAck * SECOND });
+  ctx.learners = new Map([ahead!, waiting!].map((learner) => [learner.id, learner]));
+  ctx.disk.onWrite({ batch: 1, blocks: [], truncateTo: ctx.last, hardState: undefined, repaired: false, release: [] });
+  ctx.disk.onServingTick();
+  ctx.now = each.seconds * SECOND;
+  expect(blocksQuorum(ctx)).toBe(each.stepsDown);
 });

@@ -13,6 +13,11 @@ import { compareZxid } from '../zxid.js';
  * syncs, and a default session survives an outage of three and a half such timeouts.
  */
 const QUICK_ACK_TIMEOUTS = 1 / 4;
+/**
+ * A follower that waits for a read receives nothing, so it is not measured again. Its last ack
+ * counts only for this many synchronization timeouts, or one slow ack could block writes forever.
+ */
+const STALE_ACK_TIMEOUTS = 2;
 /** If all links are slow, each server tries only once in this many synchronization timeouts. */
 const SLOW_LINKS_RETRY_TIMEOUTS = 300;
 /** A larger limit for blocks does not make a link slow. */
@@ -24,7 +29,8 @@ const APPEND_BYTES_MAX = 1 << 20;
  */
 export function shouldStepDown(ctx: CoreContext): boolean {
   if (!ctx.disk.isFailed) return false;
-  return ctx.disk.unwrittenBytes >= ctx.options.inflightBytes || isQuickQuorum(ctx, ({ counts }) => counts);
+  if (ctx.disk.unwrittenBytes >= ctx.options.inflightBytes) return true;
+  return isQuorumOf(ctx, (learner) => learner.counts && isQuick(ctx, learner));
 }
 
 /**
@@ -41,7 +47,11 @@ export function blocksQuorum(ctx: CoreContext): boolean {
     inflightBytes === 0 &&
     now - diskReadAt >= ticks.election;
   const hasBetterDisk = [...ctx.learners.values()].some(isAhead);
-  return hasBetterDisk && isQuickQuorum(ctx, (learner) => isAhead(learner) || awaitsRead(learner));
+  const mayBeQuick = (learner: LearnerProgress): boolean =>
+    isQuick(ctx, learner) || (awaitsRead(learner) && now - learner.diskReadAt >= STALE_ACK_TIMEOUTS * ticks.sync);
+  return (
+    hasBetterDisk && isQuorumOf(ctx, (learner) => (isAhead(learner) || awaitsRead(learner)) && mayBeQuick(learner))
+  );
 }
 
 /**
@@ -57,9 +67,13 @@ export function hasSlowLinks(ctx: CoreContext): boolean {
   return !quorums.isQuorum((peer) => peer === id || isFast(peer)) && quorums.isQuorum(counts);
 }
 
-function isQuickQuorum({ quorums, learners, ticks }: CoreContext, has: (learner: LearnerProgress) => boolean): boolean {
+function isQuick({ ticks }: CoreContext, { ackTicks }: LearnerProgress): boolean {
+  return ackTicks <= QUICK_ACK_TIMEOUTS * ticks.sync;
+}
+
+function isQuorumOf({ quorums, learners }: CoreContext, has: (learner: LearnerProgress) => boolean): boolean {
   return quorums.isQuorum((id) => {
     const learner = learners.get(id);
-    return learner !== undefined && learner.ackTicks <= QUICK_ACK_TIMEOUTS * ticks.sync && has(learner);
+    return learner !== undefined && has(learner);
   });
 }
