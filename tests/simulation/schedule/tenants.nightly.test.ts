@@ -14,3 +14,7 @@ test("tenants' jobs survive every kind of episode", async () => {
 test('a short list cancels no run if its instance is the first to return from an outage', async () => {
   await simulate(keepsTenantsJobs(), { seed: 474, ioTimeoutMs: 240_000 });
 });
+
+test('a short list cancels no run if only its session survives an outage', async () => {
+  await simulate(keepsTenantsJobs(), { seed: 1_008_658_579, ioTimeoutMs: 240_000 });
+});
