@@ -34,7 +34,7 @@ export async function buildFile(entry: string, outDir: string, esbuildPlugins: P
     config: false,
     silent: true,
     format: ['esm'],
-    target: 'node20',
+    target: 'node26',
     outDir,
     skipNodeModulesBundle: true,
     noExternal: [/^@zkl\//],

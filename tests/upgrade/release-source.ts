@@ -89,7 +89,7 @@ export class ReleaseSource {
       bundle: true,
       platform: 'node',
       format: 'esm',
-      target: 'node20',
+      target: 'node26',
       sourcemap: 'inline',
       logLevel: 'error',
       plugins: [ownPackages(this.folder)],

@@ -6,7 +6,10 @@ import { PREBUILT_FILE, prebuiltConsole } from '../../packages/console/src/build
 import { linkHelperFiles, withoutChildProgram } from '../../packages/server/build/helper-files.js';
 import { nameInOne, type Entry } from './entries.js';
 
-const TARGET = { platform: 'node', target: 'node20', logLevel: 'warning' } as const satisfies BuildOptions;
+/** The client also runs in browsers, and passes through the parsers of its users' bundlers. */
+const CLIENT_TARGET = { target: 'es2022' } as const satisfies BuildOptions;
+/** Node.js 22 cannot parse `using`, and would fail before an embedded server says what to install. */
+const TARGET = { target: 'node26', supported: { using: false } } as const satisfies BuildOptions;
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 export const CLIENT_SOURCES = 'packages/client-sdk/src';
@@ -39,25 +42,36 @@ export async function bundle(entries: readonly Entry[]): Promise<readonly Bundle
   const client = entries.filter(({ source }) => source.startsWith(CLIENT_SOURCES));
   const others = entries.filter((entry) => !client.includes(entry));
   const [ofClient, ofOthers] = await Promise.all([
-    bundleWith(client, 'client-[hash]', [fewChunks(join(ROOT, CLIENT_SOURCES))]),
+    bundleWith(client, {
+      ...CLIENT_TARGET,
+      chunkNames: 'chunks/client-[hash]',
+      plugins: [fewChunks(join(ROOT, CLIENT_SOURCES))],
+    }),
     // The chunks of both formats are two levels below `dist`.
-    bundleWith(others, '[hash]', [prebuiltConsole(`../../${PREBUILT_FILE}`), withoutChildProgram, externalPackages]),
+    bundleWith(others, {
+      ...TARGET,
+      chunkNames: 'chunks/[hash]',
+      plugins: [prebuiltConsole(`../../${PREBUILT_FILE}`), withoutChildProgram, externalPackages],
+    }),
   ]);
   return [...ofClient, ...ofOthers];
 }
 
-async function bundleWith(entries: readonly Entry[], chunkName: string, plugins: Plugin[]): Promise<BundledFile[]> {
+async function bundleWith(
+  entries: readonly Entry[],
+  options: Pick<BuildOptions, 'target' | 'supported' | 'chunkNames' | 'plugins'>,
+): Promise<BundledFile[]> {
   const { metafile, outputFiles } = await build({
-    ...TARGET,
+    ...options,
+    platform: 'node',
+    logLevel: 'warning',
     absWorkingDir: ROOT,
     entryPoints: Object.fromEntries(entries.map(({ name, source }) => [name, source])),
     outdir: 'dist/esm',
-    chunkNames: `chunks/${chunkName}`,
     bundle: true,
     splitting: true,
     format: 'esm',
     conditions: ['@zkl/source'],
-    plugins,
     metafile: true,
     write: false,
   });

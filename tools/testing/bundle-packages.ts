@@ -92,7 +92,7 @@ async function buildBundle(rewrite?: Rewrite): Promise<ReadonlyMap<string, strin
     sourcesContent: false,
     format: 'esm',
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     conditions: ['@zkl/source'],
     plugins: [asInSources(rewrite)],
   });

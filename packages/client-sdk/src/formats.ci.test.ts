@@ -32,7 +32,7 @@ async function bundle(format: 'esm' | 'cjs', file: string): Promise<string> {
     format,
     bundle: true,
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     conditions: ['@zkl/source'],
     logLevel: 'silent',
   });

@@ -22,7 +22,7 @@ export const PROGRAM_BUILD = {
   bundle: true,
   format: 'esm',
   platform: 'node',
-  target: 'node20',
+  target: 'node26',
   conditions: ['@zkl/source'],
   // Bundled CommonJS dependencies call `require` for Node.js built-in modules.
   banner: {

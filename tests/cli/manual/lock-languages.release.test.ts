@@ -59,7 +59,7 @@ test.skipIf(!hasTools)(
       outfile,
       bundle: true,
       platform: 'node',
-      target: 'node20',
+      target: 'node26',
       conditions: ['@zkl/source'],
     });
     const cluster = await ProcessCluster.of(cleanup, 3);
