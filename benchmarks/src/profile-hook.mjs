@@ -1,7 +1,7 @@
 /**
  * Loaded into a server before its own program (`NODE_OPTIONS=--import=...`): SIGUSR2 starts the CPU
  * profiler, the next one stops it and writes `<pid>.cpuprofile` into the folder that PROFILE_FOLDER
- * names. (`--cpu-prof` is not allowed there in Node.js 20, and would count the start-up.)
+ * names. (`--cpu-prof` would count the start-up.)
  */
 import { renameSync, writeFileSync } from 'node:fs';
 import { Session } from 'node:inspector';

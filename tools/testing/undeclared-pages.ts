@@ -1,23 +1,11 @@
 /** Compares the pages that a test has read with the `testData` in its project's `project.json`. */
 import { existsSync, readFileSync } from 'node:fs';
+import { posix } from 'node:path';
 import { tierOf } from './tiers.js';
 
 /** Files outside the repository, and those that are installed or generated in it. */
 const NO_PAGE = /^\.\.\/|^\w:|(?:^|\/)(?:node_modules|dist|reports|course-work)\//;
 const PROJECT_ROOT = /^(?:(?:packages|tests)\/)?[^/]+/;
-
-/** Supports `*`, `**` and `{a,b}`. `path.matchesGlob` prints a warning on Node.js 20. */
-function matchesGlob(path: string, glob: string): boolean {
-  const syntax: Record<string, string> = {
-    '**/': '(?:.*/)?',
-    '**': '.*',
-    '*': '[^/]*',
-    '{': '(?:',
-    ',': '|',
-    '}': ')',
-  };
-  return new RegExp(`^${glob.replace(/\*\*\/?|[*{,}.]/g, (token) => syntax[token] ?? '\\.')}$`).test(path);
-}
 
 function testDataOf(project: string): string[] {
   const file = new URL(`../../${project}/project.json`, import.meta.url);
@@ -34,7 +22,9 @@ export function undeclaredPages(testFile: string, paths: readonly string[]): str
   if (paths.length === 0 || ['nightly', 'release'].includes(tierOf(testFile))) return undefined;
   const project = PROJECT_ROOT.exec(testFile)![0];
   const declared = [`${project}/**`, ...testDataOf(project)];
-  const missing = paths.filter((path) => !NO_PAGE.test(path) && !declared.some((glob) => matchesGlob(path, glob)));
+  const missing = paths.filter(
+    (path) => !NO_PAGE.test(path) && !declared.some((glob) => posix.matchesGlob(path, glob)),
+  );
   if (missing.length === 0) return undefined;
   const problem = `${testFile} reads pages whose changes would not select it. Move it to tests/docs`;
   // A page among a package's inputs would select every project that imports the package.

@@ -89,8 +89,6 @@ async function bullMq(setup: Setup): Promise<System | undefined> {
 async function pgBoss(setup: Setup): Promise<System | undefined> {
   const version = findPostgres();
   if (version === undefined) return void setup.say('postgresql is not installed: left out');
-  if (process.versions.node.localeCompare('22.12', 'en', { numeric: true }) < 0)
-    return void setup.say('pg-boss needs Node.js 22.12 or later: left out');
   if (!(await npmClient('pg-boss', PG_BOSS_VERSION, setup))) return undefined;
   setup.say(`pg-boss ${PG_BOSS_VERSION} on Postgres ${version}`);
   return {

@@ -17,11 +17,6 @@ const HARMLESS: Readonly<Record<string, string>> = {
     'it chooses between two equal zxids',
 };
 
-if (parseInt(process.versions.node, 10) < 22) {
-  console.error('Stryker needs Node.js 22 or later.');
-  process.exit(1);
-}
-
 for (const exercise of EXERCISES) {
   const reference = referenceOf(exercise);
   const { code, mutants } = await mutate(exercise.file, reference.code);

@@ -82,9 +82,7 @@ export async function runFresh(source) {
  * @param {string} url
  */
 export async function importProgram(url) {
-  /** @type {{ enableCompileCache?(directory: string): unknown }} Node.js 20 has no such cache. */
-  const runtime = /** @type {object} */ (nodeModule);
-  runtime.enableCompileCache?.(join(cache, 'compiled'));
+  nodeModule.enableCompileCache(join(cache, 'compiled'));
   await import(url);
 }
 

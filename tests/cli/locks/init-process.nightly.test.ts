@@ -10,7 +10,6 @@ import { startZkl } from '../run-zkl.js';
 
 const CONTAINER = ['--map-root-user', '--pid', '--fork', '--mount-proc', '--kill-child'];
 const canContain = spawnSync('unshare', [...CONTAINER, 'true']).status === 0;
-const canReap = 'execve' in process;
 /** Leaves an orphan, and counts the zombies that earlier runs have left. */
 const ORPHANS = `echo "zombies $(grep -ls '^State:.Z' /proc/[0-9]*/status | wc -l)"; sleep 0.1 &`;
 
@@ -31,11 +30,11 @@ function contain(...words: string[]) {
 }
 
 describe.runIf(canContain)('as process 1', () => {
-  test('schedule leaves no zombies, or says that this Node.js needs an init', async () => {
+  test('schedule leaves no zombies', async () => {
     const { printed } = contain('schedule', 'orphans', '--cron', '* * * * * *', '--', 'sh', '-c', ORPHANS);
     await until(() => printed.stdout.split('\n').length > 3);
-    expect(printed.stdout.split('\n')[2]).toBe(`zombies ${canReap ? 0 : 2}`);
-    expect(printed.stderr.includes('docker run --init')).toBe(!canReap);
+    expect(printed.stdout.split('\n')[2]).toBe('zombies 0');
+    expect(printed.stderr).not.toContain('docker run --init');
   });
 
   test.each(['TERM', 'INT'] as const)(

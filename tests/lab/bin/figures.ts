@@ -2,8 +2,7 @@
  * `npx nx lab-figures tests`: measures the lab page's performance, and compares its trace hashes
  * with those of Node.js.
  *
- * It needs an otherwise idle machine, and installs the other Node.js versions with npm. The
- * targets:
+ * It needs an otherwise idle machine. The targets:
  *
  * - 1 s to the first animated message, with a cold cache at 10 Mbit/s.
  * - 60 frames/s with 4 ms of script each, during a burst of messages among 7 servers.
@@ -16,7 +15,6 @@ import { Run } from '@zkl/lab/run/run';
 import type { Page } from 'playwright-core';
 import { buildPage } from '../../../tools/lab/build-page.js';
 import { bundle } from '../../../tools/lab/bundle.js';
-import { nodeBinary } from '../../../tools/test-matrix/node-binary.js';
 import { launchChromium } from '../../browser/browser.js';
 import { hashesInPage, serveFiles } from '../support.js';
 
@@ -111,9 +109,7 @@ console.log(
 const inPage = await hashesInPage(page, SEEDS);
 const simulator = await bundle('packages/simulator/src/core-entry.ts', { globalName: 'core' });
 const input = `${simulator} for (let seed = 1; seed <= ${SEEDS}; seed++) console.log(core.runSeed(seed).traceHash);`;
-for (const major of ['20', '22', '24']) {
-  const inNode = execFileSync(nodeBinary(major), { input, encoding: 'utf8' }).split('\n');
-  const same = inPage.filter((hash, index) => hash === inNode[index]).length;
-  console.log(`Node.js ${major}: ${same} of ${SEEDS} trace hashes are those of Chromium`);
-  if (same !== SEEDS) process.exitCode = 1;
-}
+const inNode = execFileSync(process.execPath, { input, encoding: 'utf8' }).split('\n');
+const same = inPage.filter((hash, index) => hash === inNode[index]).length;
+console.log(`Node.js ${process.versions.node}: ${same} of ${SEEDS} trace hashes are those of Chromium`);
+if (same !== SEEDS) process.exitCode = 1;

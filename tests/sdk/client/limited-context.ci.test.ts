@@ -11,7 +11,7 @@ it('recipes run where AsyncLocalStorage has no enterWith and no disable, as in C
   for (const method of ['enterWith', 'disable'] as const) {
     const original = Reflect.get(AsyncLocalStorage.prototype, method);
     vi.spyOn(AsyncLocalStorage.prototype, method).mockImplementation(function (this: unknown, ...values: unknown[]) {
-      // From Node.js 24 on, `run` calls `enterWith` itself.
+      // In Node.js, `run` calls `enterWith` itself.
       const caller = new Error().stack!.split('\n').slice(2, 4).join();
       if (!caller.includes('AsyncLocalStorage.run')) throw new Error(`${method} is not implemented`);
       Reflect.apply(original, this, values);

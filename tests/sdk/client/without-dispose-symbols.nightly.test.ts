@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 
-test('the recipes work without Symbol.dispose and Symbol.asyncDispose, as in Jest on Node.js 20', async () => {
+test('the recipes work without Symbol.dispose and Symbol.asyncDispose, as in some browsers', async () => {
   const real = Symbol;
   const members = Object.entries(Object.getOwnPropertyDescriptors(real)).filter(([name]) => !/dispose/i.test(name));
   const without = Object.defineProperties((name?: string) => real(name), Object.fromEntries(members));

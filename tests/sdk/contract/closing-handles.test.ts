@@ -3,7 +3,7 @@ import { leaderTerms, Lock, MultiLock, withLock, type Holding } from '@zkl/clien
 import { afterAll, afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { Cluster } from '../../support/cluster.js';
 import { eventually, NEVER_MS, until } from '../../support/until.js';
-import { Fixture, withResolvers } from './fixture.js';
+import { Fixture } from './fixture.js';
 import { heldPaths, outcomeOf } from './rules.js';
 
 const cluster = await Cluster.start(1);
@@ -31,7 +31,7 @@ describe.each(['direct', 'fetch'] as const)('over %s, close', (transport) => {
 
   it("does not replace the error of a lock's function by LOCK_LOST", async () => {
     const [client, own] = [fixture.client({ drainTimeoutMs: 1 }), new Error('insufficient funds')];
-    const [started, closed] = [withResolvers<void>(), withResolvers<void>()];
+    const [started, closed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
     const locking = withLock(client, '/a', async () => {
       started.resolve();
       await closed.promise;

@@ -2,7 +2,6 @@
 import { claim, Counter, type Client } from '@zkl/client-sdk';
 import { describe, expect, it } from 'vitest';
 import { BACKLOG_TRIPS, inVirtualTime, type Scene } from './virtual-time.js';
-import { withResolvers } from './fixture.js';
 import type { Handover } from './handover-rules.js';
 import { HANDOVER_TABLE } from './handover-table.js';
 import { outcomeOf } from './rules.js';
@@ -50,7 +49,7 @@ async function handOn(
   const [giver, receiver] = await Promise.all([scene.client(), scene.client()]);
   const call = await write(giver);
   if (isBusy) scene.keepBusy(giver);
-  const started = withResolvers<void>();
+  const started = Promise.withResolvers<void>();
   let endTrips: number | undefined;
   let written: unknown = 'pending';
   const given = outcomeOf(
@@ -64,7 +63,7 @@ async function handOn(
     }),
   );
   await (scenes?.[0] === 'late receiver' ? given : started.promise);
-  const seen = withResolvers<{ written: unknown; trips: number }>();
+  const seen = Promise.withResolvers<{ written: unknown; trips: number }>();
   receive(receiver, async () => seen.resolve({ written, trips: scene.nowTrips - endTrips! })).catch(seen.reject);
   const result = await seen.promise;
   expect(result.written).toBe('resolved');

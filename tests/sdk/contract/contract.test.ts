@@ -23,7 +23,7 @@ import { temporaryDirectory } from '../../support/cleanup.js';
 import { Cluster } from '../../support/cluster.js';
 import { eventually, NEVER_MS, until } from '../../support/until.js';
 import { DATA_RULES } from './data-rules.js';
-import { Fixture, hasStreams, TRANSPORTS, withResolvers } from './fixture.js';
+import { Fixture, hasStreams, TRANSPORTS } from './fixture.js';
 import { heldPaths, INTERRUPTED, nothing, outcomeOf, RULES, startBlocked, type Run } from './rules.js';
 import { DATA_TABLE, leading, locked, once, partitioned, RARELY, TABLE } from './table.js';
 import { SIGNAL_RULES } from './work-rules.js';
@@ -113,7 +113,7 @@ describe.each(TRANSPORTS.slice(0, sample(1, 1, Infinity)))('%s', (transport) => 
     });
 
     it('finishes a loop over a watch inside a term, and then releases the term', async () => {
-      const [client, watching] = [fixture.client(), withResolvers<void>()];
+      const [client, watching] = [fixture.client(), Promise.withResolvers<void>()];
       void leading(client, async () => {
         for await (const _ of client.watch('/b', { snapshot: true })) watching.resolve();
       });
@@ -209,7 +209,7 @@ describe.each(TRANSPORTS.slice(0, sample(1, 1, Infinity)))('%s', (transport) => 
       await startBlocked(fixture, locked, holder);
       const { clusterAccess } = internalsOf(client).caller!;
       const read = clusterAccess.read.bind(clusterAccess);
-      const [released, rejoined] = [withResolvers<void>(), withResolvers<void>()];
+      const [released, rejoined] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
       const entries = async () => (await holder.exists('/a'))?.numChildren;
       let calls = 0;
       vi.spyOn(clusterAccess, 'read').mockImplementation(async (call, options) => {
@@ -249,7 +249,7 @@ describe.each(TRANSPORTS.slice(0, sample(1, 1, Infinity)))('%s', (transport) => 
     });
 
     it('waits inside a function for the others, unless they close it too', async () => {
-      const [client, started, order] = [fixture.client(), withResolvers<void>(), [] as string[]];
+      const [client, started, order] = [fixture.client(), Promise.withResolvers<void>(), [] as string[]];
       const last = () => (order.push('other'), client.close());
       const { finish, outcome } = await startBlocked(fixture, (_, fn) => once(client, () => fn().then(last)), client);
       const closer = lockedWithoutSignal(client, async () => {
@@ -264,7 +264,7 @@ describe.each(TRANSPORTS.slice(0, sample(1, 1, Infinity)))('%s', (transport) => 
     });
 
     it('waits for a term although the code that started the loop closes it', async () => {
-      const [client, finished, order] = [fixture.client(), withResolvers<void>(), [] as string[]];
+      const [client, finished, order] = [fixture.client(), Promise.withResolvers<void>(), [] as string[]];
       void leading(client, () => (order.push('term'), finished.promise));
       await until(() => order.length > 0);
       const closing = client.close().then(() => order.push('closed'));

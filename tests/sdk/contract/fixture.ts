@@ -7,8 +7,6 @@ import { Cleanup } from '../../support/cleanup.js';
 import { Http2Proxy } from '../../support/http2-proxy.js';
 import { NEVER_MS, PATIENCE_MS, until } from '../../support/until.js';
 
-export { withResolvers } from '../../../packages/client-sdk/src/base/promises/with-resolvers.js';
-
 type Line = ClientLogFields & { readonly message: string };
 type Resource = { readonly _destroyed?: boolean; hasRef?(): boolean };
 

@@ -2,7 +2,7 @@ import { Lock, withLock } from '@zkl/client-sdk';
 import { afterAll, afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { Cluster } from '../../support/cluster.js';
 import { eventually, NEVER_MS } from '../../support/until.js';
-import { Fixture, withResolvers } from './fixture.js';
+import { Fixture } from './fixture.js';
 import { connect } from './handover-rules.js';
 import { leased } from './handover-table.js';
 import { nothing, outcomeOf, type Run } from './rules.js';
@@ -29,7 +29,7 @@ describe.each<[string, Run]>([
 
   it('stays held until the write is confirmed', async () => {
     const { client, stall } = await connect(fixture, 'data', options);
-    const stalled = withResolvers<() => void>();
+    const stalled = Promise.withResolvers<() => void>();
     const write = (): void => {
       stalled.resolve(stall());
       void outcomeOf(client.set('/value', 'new'));

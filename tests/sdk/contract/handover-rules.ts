@@ -5,7 +5,7 @@
 import type { NodeClientOptions } from '@zkl/client-sdk';
 import { expect } from 'vitest';
 import { eventually, NEVER_MS } from '../../support/until.js';
-import { hasStreams, withResolvers, type Fixture } from './fixture.js';
+import { hasStreams, type Fixture } from './fixture.js';
 import { outcomeOf, type Run } from './rules.js';
 
 /** One way in which a recipe passes work from one client to another. */
@@ -62,7 +62,7 @@ export async function checkHandover(
 ): Promise<void> {
   const [giver, receiver] = await Promise.all([connect(fixture, connection), connect(fixture, connection)]);
   const mirror = await receiver.calls.mirror('/value');
-  const [started, finished] = [withResolvers<void>(), withResolvers<void>()];
+  const [started, finished] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
   fixture.add(finished.resolve);
   let written: Promise<unknown> | undefined;
   const given = outcomeOf(

@@ -2,7 +2,7 @@
 import { ZklError, type Client, type Session } from '@zkl/client-sdk';
 import { expect, vi } from 'vitest';
 import { eventually, until } from '../../support/until.js';
-import { withResolvers, type Fixture } from './fixture.js';
+import { type Fixture } from './fixture.js';
 
 export const RULES = [
   'shutdown',
@@ -33,7 +33,7 @@ export const outcomeOf = (promise: Promise<unknown>): Promise<unknown> =>
 
 /** Starts a function that ignores its signal, and writes `/written` after `finish` is called. */
 export async function startBlocked(fixture: Fixture, run: Run, client: Client) {
-  const [started, finished] = [withResolvers<AbortSignal | undefined>(), withResolvers<void>()];
+  const [started, finished] = [Promise.withResolvers<AbortSignal | undefined>(), Promise.withResolvers<void>()];
   fixture.add(finished.resolve);
   const outcome = outcomeOf(
     run(client, async (signal) => {
@@ -241,7 +241,7 @@ export function followsZnodes(open: (client: Client) => Promise<View>, path: str
     },
     lateShutdown: NO_FUNCTION,
     async closeInside(fixture) {
-      const [client, closed] = [fixture.client(), withResolvers<void>()];
+      const [client, closed] = [fixture.client(), Promise.withResolvers<void>()];
       (await open(client)).onChange(() => client.close().then(closed.resolve));
       await fixture.client().put(path, '1');
       await eventually('close', closed.promise);

@@ -6,7 +6,7 @@ import { runOnce, withLock, type Client, type Session } from '@zkl/client-sdk';
 import { Inspector } from '@zkl/client-sdk/inspect';
 import { expect, vi } from 'vitest';
 import { eventually, PATIENCE_MS, until } from '../../support/until.js';
-import { withResolvers, type Fixture } from './fixture.js';
+import { type Fixture } from './fixture.js';
 import { heldPaths, nothing, outcomeOf, type Check } from './rules.js';
 
 export const SIGNAL_RULES = ['copiedArgument', 'loggedArgument', 'innerWork'] as const;
@@ -42,7 +42,7 @@ const USES = [
 
 /** Resolves with what `fn` resolves with, whatever the recipe makes of it. */
 async function within<T>(hold: Hold, client: Client, name: string, fn: (argument: Argument) => Promise<T>): Promise<T> {
-  const result = withResolvers<T>();
+  const result = Promise.withResolvers<T>();
   const running = outcomeOf(hold(client, name, (argument) => fn(argument).then(result.resolve, result.reject)));
   return await eventually('the function', result.promise).finally(() => running);
 }
@@ -150,7 +150,7 @@ export function leavesNothing(prepare: (scene: Scene) => Round | Promise<Round>,
     const client = fixture.client();
     const { signal } = new AbortController();
     // A running function keeps the tracking of async contexts switched on.
-    const [started, finished] = [withResolvers<void>(), withResolvers<void>()];
+    const [started, finished] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
     fixture.add(finished.resolve);
     void withLock(client, '/other', () => (started.resolve(), finished.promise));
     await started.promise;

@@ -1,7 +1,6 @@
 /** The sessions, records and claims of the recipes that run a function. */
 import { claim, Lock, onlyOne, runOnce, withLock, ZklError } from '@zkl/client-sdk';
 import { describe, expect, vi } from 'vitest';
-import { withResolvers } from '../../../packages/client-sdk/src/base/promises/with-resolvers.js';
 import { internalsOf } from '../../../packages/client-sdk/src/recipes/internal/internals-of.js';
 import { sleep } from '../races/stopped-clock.js';
 import { BUSY, DENIED, entriesBelow, settle, stateOf, useScenes } from './scene.js';
@@ -19,7 +18,7 @@ describe.each(
     test(`is renewed before the function starts, and its ${event} ends that wait`, async ({ join, other, path }) => {
       const [own, abort] = [join(), new AbortController()];
       await withLock(own.client, `${path}-connected`, vi.fn());
-      const heartbeat = withResolvers<void>();
+      const heartbeat = Promise.withResolvers<void>();
       vi.spyOn(internalsOf(own.sessions[0]!).session!, 'refresh').mockReturnValue(heartbeat.promise);
       const fn = vi.fn(() => own.sessions.length);
       const running = run(own.client, path, fn, { signal: abort.signal }).then(() => undefined);

@@ -2,7 +2,6 @@
 import * as zkl from '@zkl/client-sdk';
 import type { Client, Session, Watch } from '@zkl/client-sdk';
 import { describe, expect, vi } from 'vitest';
-import { withResolvers } from '../../../packages/client-sdk/src/base/promises/with-resolvers.js';
 import { sleep } from '../races/stopped-clock.js';
 import { BUSY, DENIED, entriesBelow, expire, failTransactions, settle, stateOf, useScenes } from './scene.js';
 
@@ -44,7 +43,7 @@ const lease: Run = async (client, path, fn, options) => {
 
 /** Resolves when the client is the holder. The result ends its function. */
 async function hold(run: Run, client: Client, path: string): Promise<() => Promise<void>> {
-  const [started, finished] = [withResolvers<void>(), withResolvers<void>()];
+  const [started, finished] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
   const running = run(client, path, () => {
     started.resolve();
     return finished.promise;

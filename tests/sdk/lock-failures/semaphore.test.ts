@@ -12,7 +12,6 @@ import {
 } from '@zkl/client-sdk';
 import { describe, expect, vi } from 'vitest';
 import { Contender } from '../../../packages/client-sdk/src/recipes/lock-queue/contender.js';
-import { withResolvers } from '../contract/fixture.js';
 import { sleep } from '../races/stopped-clock.js';
 import { readsForRelease } from './release-cost.js';
 import { DENIED, denyMultiRead, expire, failTransactions, settle, stateOf, useScenes } from './scene.js';
@@ -104,7 +103,7 @@ describe('free permits', () => {
     const session = await join().client.session();
     let commits = 0;
     aroundCommits(session, (commit) => (++commits === 3 ? Promise.reject(DENIED) : commit()));
-    const [owner, ran, finish] = [through(session), [] as string[], withResolvers<void>()];
+    const [owner, ran, finish] = [through(session), [] as string[], Promise.withResolvers<void>()];
     const work = (data: string) => () => (ran.push(data), finish.promise);
     const calls = Promise.allSettled([...'aabb'].map((data) => withPermit(owner, path, 2, work(data), { data })));
     await settle();
@@ -437,7 +436,7 @@ describe('a try', () => {
   test('is not refused by a count that began before it', async ({ join, otherSession, path }) => {
     const held = await holdAll(otherSession, path, 2);
     const session = await join().client.session();
-    const [owner, read, tried] = [through(session), session.multiRead.bind(session), withResolvers<unknown>()];
+    const [owner, read, tried] = [through(session), session.multiRead.bind(session), Promise.withResolvers<unknown>()];
     const { mock } = vi.spyOn(session, 'multiRead').mockImplementationOnce(async (...args) => {
       const result = await read(...args);
       await Promise.all(held.map((permit) => permit.release()));
@@ -472,7 +471,7 @@ describe('withPermit', () => {
 
   test('keeps its permit at close() until its function ends, and ends the waiting calls', async (scene) => {
     const { join, other, path } = scene;
-    const [{ client }, finish] = [join(), withResolvers<void>()];
+    const [{ client }, finish] = [join(), Promise.withResolvers<void>()];
     const [running, waiting] = times(2, () => withPermit(client, path, 1, () => finish.promise));
     await settle();
     const closed = client.close();

@@ -10,7 +10,6 @@ import { startGuarded, tokenOf, transportOf } from '../../auth/support.js';
 import { Cleanup } from '../../support/cleanup.js';
 import { startCluster } from '../../support/cluster.js';
 import { NEVER_MS, until } from '../../support/until.js';
-import { withResolvers } from '../contract/fixture.js';
 
 const cleanup = new Cleanup();
 const cluster = await startCluster(cleanup, 1);
@@ -102,7 +101,7 @@ describe('lockHolder returns the data and the token of', () => {
 
   it("a partition's owner, until its handler has finished in a shutdown", { tags: 'slow' }, async () => {
     const [old, next] = [cluster.client({ drainTimeoutMs: NEVER_MS }), cluster.client()];
-    const saved = withResolvers<void>();
+    const saved = Promise.withResolvers<void>();
     const tokens: bigint[] = [];
     const work = async ({ token, signal }: zkl.Held): Promise<void> => {
       tokens.push(token);

@@ -16,7 +16,7 @@ import { abandonHandles } from '../../support/cleanup.js';
 import { Cluster } from '../../support/cluster.js';
 import { RARELY } from '../../support/stored-job.js';
 import { PATIENCE_MS, until } from '../../support/until.js';
-import { Fixture, withResolvers } from '../contract/fixture.js';
+import { Fixture } from '../contract/fixture.js';
 
 const cluster = await Cluster.start(1);
 afterAll(() => cluster[Symbol.asyncDispose]());
@@ -92,7 +92,7 @@ it.each<[string, () => Promise<unknown>]>([
 });
 
 it('does not report a call that waits for the function of another task', async () => {
-  const [started, finished] = [withResolvers<void>(), withResolvers<void>()];
+  const [started, finished] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
   const first = withLock(client, '/a', () => (started.resolve(), finished.promise));
   await started.promise;
   const second = withLock(client, '/a', nothing);

@@ -1,7 +1,6 @@
 /** Races for the record of a scheduled job, between its instances and the operator's commands. */
 import { schedule, Schedules, type Client, type ScheduledJob } from '@zkl/client-sdk';
 import { RARELY, storeJob } from '../../support/stored-job.js';
-import { withResolvers } from '../../../packages/client-sdk/src/base/promises/with-resolvers.js';
 import { findEphemeral } from './owner-table.js';
 import { resultOf, type Race, type Setup } from './race.js';
 
@@ -93,7 +92,7 @@ export const JOB_RACES: readonly Race[] = [
     outcomes: ['ok | succeeded | succeeded', 'ok | waiting | waiting'],
     async start(setup) {
       const { a, b } = await failedJob(setup);
-      const [started, finish] = [withResolvers<void>(), withResolvers<void>()];
+      const [started, finish] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
       await b.retry();
       await a.start(() => {
         started.resolve();

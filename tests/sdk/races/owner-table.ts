@@ -13,7 +13,6 @@ import {
   type Client,
   type Session,
 } from '@zkl/client-sdk';
-import { withResolvers } from '../../../packages/client-sdk/src/base/promises/with-resolvers.js';
 import { resultOf, type Race } from './race.js';
 import { sleep } from './stopped-clock.js';
 
@@ -162,7 +161,7 @@ async function runSlot(session: Session, path: string, fn: () => unknown = () =>
 
 /** Resolves when the slot's function has started. The result lets it continue with `rest`. */
 async function startSlot(session: Session, path: string, rest?: () => void): Promise<() => Promise<boolean>> {
-  const [started, resumed] = [withResolvers<void>(), withResolvers<void>()];
+  const [started, resumed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
   const running = runSlot(session, path, () => {
     started.resolve();
     return resumed.promise.then(rest);

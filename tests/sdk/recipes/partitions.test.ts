@@ -4,7 +4,6 @@ import { Inspector } from '@zkl/client-sdk/inspect';
 import { withPartitions } from '@zkl/client-sdk/recipes/partitions';
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { withResolvers } from '../../../packages/client-sdk/src/base/promises/with-resolvers.js';
 import { Cleanup } from '../../support/cleanup.js';
 import { Cluster } from '../../support/cluster.js';
 import { NEVER_MS, PATIENCE_MS, until } from '../../support/until.js';
@@ -99,7 +98,7 @@ describe('a partition handler', () => {
     { tags: 'slow' },
     async () => {
       await using group = new TestWorkers('/slow');
-      const finish = withResolvers<void>();
+      const finish = Promise.withResolvers<void>();
       const handler = (owned: Owned) => (owned.partition === 0 ? finish.promise : untilRevoked(owned));
       const old = group.start(client, 2, { handler, data: 'old' });
       await group.untilCounts(2);
@@ -133,7 +132,7 @@ describe('a partition handler', () => {
 
   it('a partition handler that throws stops its worker after the other handlers have finished', async () => {
     await using group = new TestWorkers('/throws');
-    const [failure, fail] = [new Error('no database'), withResolvers<void>()];
+    const [failure, fail] = [new Error('no database'), Promise.withResolvers<void>()];
     let hasFinished = false;
     const handler = async (owned: Owned): Promise<void> => {
       if (owned.partition === 0) return fail.promise;
@@ -210,7 +209,7 @@ describe('a partition worker', () => {
       await using proxy = await TcpProxy.start(cluster.endpoints[0]!);
       await using cutOff = cluster.client({ endpoints: [proxy.address], discover: false });
       await using group = new TestWorkers('/expiry');
-      const finish = withResolvers<void>();
+      const finish = Promise.withResolvers<void>();
       const errors: unknown[] = [];
       const handler = (owned: Owned) => finish.promise.then(() => untilRevoked(owned));
       group.start(cutOff, 2, { sessionTimeoutMs: 1_500, handler, onError: (error) => void errors.push(error) });

@@ -4,7 +4,7 @@ import { afterAll, afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { readJob } from '../../../packages/client-sdk/src/recipes/schedule/record/job-znodes.js';
 import { Cluster } from '../../support/cluster.js';
 import { until } from '../../support/until.js';
-import { Fixture, withResolvers } from '../contract/fixture.js';
+import { Fixture } from '../contract/fixture.js';
 
 const cron = '0 0 29 2 *';
 const path = '/schedules/tenants';
@@ -90,7 +90,7 @@ it('checkJobDefinition throws what set returns', () => {
 
 it('a job runs in the async context of scheduleEach', async () => {
   const { context } = fixture;
-  const seen = withResolvers<string | undefined>();
+  const seen = Promise.withResolvers<string | undefined>();
   const work = () => seen.resolve(context.getStore());
   const jobs = context.run('startup', () => scheduleEach(fixture.client(), 'tenants', {}, work));
   context.run('request', () => jobs.set([{ name: 'a', cron }]));
@@ -100,7 +100,7 @@ it('a job runs in the async context of scheduleEach', async () => {
 });
 
 it('a deleted job finishes its run, and then leaves no record', async () => {
-  const [started, finish] = [withResolvers<AbortSignal>(), withResolvers<void>()];
+  const [started, finish] = [Promise.withResolvers<AbortSignal>(), Promise.withResolvers<void>()];
   const jobs = scheduleEach(fixture.client({ drainTimeoutMs: 1 }), 'tenants', {}, ({ signal }) => {
     started.resolve(signal);
     return finish.promise;
@@ -117,7 +117,7 @@ it('a deleted job finishes its run, and then leaves no record', async () => {
 });
 
 it.each(['idle', 'running'])('the next runner cannot see an instance that dropped a job while %s', async (state) => {
-  const finish = withResolvers<void>();
+  const finish = Promise.withResolvers<void>();
   const work = vi.fn(() => finish.promise);
   const client = fixture.client();
   const jobs = scheduleEach(client, 'tenants', {}, work);

@@ -5,7 +5,7 @@ import { schedule, Schedules, type ScheduledRun, type ScheduleOptions } from '@z
 import { afterAll, afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { Cluster } from '../../support/cluster.js';
 import { NEVER_MS, until } from '../../support/until.js';
-import { Fixture, withResolvers } from '../contract/fixture.js';
+import { Fixture } from '../contract/fixture.js';
 
 const RARELY = '0 0 29 2 *';
 const cluster = await Cluster.start(1);
@@ -65,7 +65,7 @@ it('retries a failure on another instance, a bounded number of times, and keeps 
 });
 
 it.each(['client', 'job'] as const)('makes up a run that closing the %s interrupted, at no attempt', async (what) => {
-  const started = withResolvers<Date>();
+  const started = Promise.withResolvers<Date>();
   const old = await start('old', (run) => (started.resolve(run.scheduledAt), once(run.signal, 'abort')), {
     attempts: 1,
   });
@@ -84,7 +84,7 @@ it.each([
   'an instance that is lost %s (closing: %s) leaves a single attempt %s',
   { tags: 'slow' },
   async (_, isClosing, outcome) => {
-    const [started, finished] = [withResolvers<void>(), withResolvers<void>()];
+    const [started, finished] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
     const { client } = await start('old', () => (started.resolve(), finished.promise), { attempts: 1 });
     await jobs.runNow('job');
     await started.promise;
@@ -119,7 +119,7 @@ it('repeats the time that failed, also during a pause', async () => {
 });
 
 it('a second pause holds the attempts of a run that was requested during the first', async () => {
-  const [started, failing] = [withResolvers<void>(), withResolvers<void>()];
+  const [started, failing] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
   const work = vi.fn(() => (started.resolve(), failing.promise));
   const { client } = await start('a', work, { retryDelayMs: 0 });
   await jobs.pause('job');
@@ -191,7 +191,7 @@ it('aborts a run at its timeout', async () => {
 });
 
 it('shows a run that ignores its timeout as overdue, and records it despite commands', async () => {
-  const finished = withResolvers<void>();
+  const finished = Promise.withResolvers<void>();
   await start('a', () => finished.promise, { timeoutMs: 5 });
   await jobs.runNow('job');
   await untilProblem('overdue');

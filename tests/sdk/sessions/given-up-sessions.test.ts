@@ -14,7 +14,6 @@ import {
 } from '@zkl/client-sdk';
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
-import { withResolvers } from '../../../packages/client-sdk/src/base/promises/with-resolvers.js';
 import { SteadyClock } from '../../../packages/client-sdk/src/client/session/sleep-aware-clock.js';
 import { Leaderships } from '../../../packages/nestjs/src/leaderships.js';
 import { Cleanup } from '../../support/cleanup.js';
@@ -94,7 +93,7 @@ it.for(Object.entries(RECIPES))(
   { tags: 'slow' },
   async ([, run]) => {
     const { client, giveUp } = openClient();
-    const finish = withResolvers<void>();
+    const finish = Promise.withResolvers<void>();
     let runs = 0;
     const fn: Fn = async ({ signal }) => {
       runs += 1;
@@ -156,7 +155,7 @@ it("the application's own session is left to expire", async () => {
 
 it('a persistent ephemeral znode remains while its next session is opening', async () => {
   const { client, giveUp } = openClient();
-  const opening = withResolvers<void>();
+  const opening = Promise.withResolvers<void>();
   let sessions = 0;
   const session: Client['session'] = async (options) => {
     if (++sessions > 1) await opening.promise;

@@ -12,7 +12,6 @@ import {
   SHORT_HISTORY,
   sleep,
   timedTests,
-  withResolvers,
   withTimers,
 } from './timed-test.js';
 
@@ -184,7 +183,7 @@ describe('locks beyond the limit on watches', () => {
       async (clients) => {
         const { admin } = clients;
         const client = clients.client({ stream, drainTimeoutMs: 60_000 });
-        const saved = withResolvers<void>();
+        const saved = Promise.withResolvers<void>();
         const outcomes = Promise.allSettled(
           Array.from({ length: COUNT }, (_, index) => withLock(client, roomOf(index), () => saved.promise)),
         );

@@ -1,7 +1,7 @@
 import { withPartitions } from '@zkl/client-sdk';
 import { expect, vi } from 'vitest';
 import { TestWorkers, untilRevoked, type Owned } from '../recipes/partition-workers.js';
-import { isPending, refusal, refuseCommits, settle, sleep, timedTests, withResolvers } from './timed-test.js';
+import { isPending, refusal, refuseCommits, settle, sleep, timedTests } from './timed-test.js';
 
 const it = timedTests();
 const WORKERS = '/group/workers';
@@ -114,7 +114,7 @@ it('a worker waits for the lock of a partition while that is assigned to it', as
 
 it('a worker whose znode is deleted joins again after its handler has finished', async ({ admin, childrenOf }) => {
   await using group = new TestWorkers('/group');
-  const finish = withResolvers<void>();
+  const finish = Promise.withResolvers<void>();
   const { owned } = group.start(admin, 1, { handler: () => finish.promise });
   await settle();
   await admin.delete(FIRST);

@@ -4,7 +4,7 @@ import type { Client, ScheduledRun, ScheduleOptions } from '@zkl/client-sdk';
 import { describe, expect, vi } from 'vitest';
 import { FencedJob } from '../../../packages/client-sdk/src/recipes/schedule/runner/fenced-job-store.js';
 import { RARELY, storeJob } from '../../support/stored-job.js';
-import { isPending, refusal, settle, sleep, timedTests, withResolvers } from './timed-test.js';
+import { isPending, refusal, settle, sleep, timedTests } from './timed-test.js';
 
 const PATH = '/schedules/job';
 const CANCELLED = { outcome: 'failed', isCancelled: true };
@@ -58,7 +58,7 @@ describe('cancel', () => {
   });
 
   it('times out while the function continues, which keeps the lock and can succeed', async ({ admin, client }) => {
-    const end = withResolvers<void>();
+    const end = Promise.withResolvers<void>();
     const { job, jobs } = await startRun(admin, () => end.promise);
     const other = vi.fn();
     await schedule(client(), 'job', { cron: RARELY }, other).ready;
@@ -103,7 +103,7 @@ describe('cancel', () => {
 
   for (const what of ['a failure', 'a shutdown'])
     it(`is not overwritten by ${what} that comes before the runner's notice`, async ({ admin }) => {
-      const end = withResolvers<void>();
+      const end = Promise.withResolvers<void>();
       const { job, jobs } = await startRun(admin, () => end.promise);
       await markSilently(admin);
       if (what === 'a shutdown') void job.close();
@@ -115,7 +115,7 @@ describe('cancel', () => {
     });
 
   it('is not caused by another write to the queue entry, and a failure still replaces an edit', async ({ admin }) => {
-    const end = withResolvers<void>();
+    const end = Promise.withResolvers<void>();
     const { jobs, work } = await startRun(admin, () => end.promise, { attempts: 1 });
     await admin.set(`${PATH}/runners/lock-0000000000`, 'other');
     await settle();
@@ -128,7 +128,7 @@ describe('cancel', () => {
 
   for (const successor of ['a successor', 'the command'])
     it(`is completed by ${successor} if the instance dies`, async ({ admin, client }) => {
-      const end = withResolvers<void>();
+      const end = Promise.withResolvers<void>();
       const { job, jobs } = await startRun(admin, () => end.promise);
       const other = vi.fn();
       if (successor === 'a successor') await schedule(client(), 'job', { cron: RARELY }, other).ready;
@@ -144,7 +144,7 @@ describe('cancel', () => {
 
   for (const next of ['runNow', 'retry'] as const)
     it(`spares a run that ${next} starts after its first read`, async ({ admin, client }) => {
-      const end = withResolvers<void>();
+      const end = Promise.withResolvers<void>();
       const { jobs, work } = await startRun(admin, () => end.promise, { attempts: 1 });
       work.mockImplementation(untilAborted);
       const operator = client();
@@ -191,7 +191,7 @@ describe('cancel', () => {
   });
 
   it('says that it is stored if its wait is aborted, or the record is reset', async ({ admin }) => {
-    const end = withResolvers<void>();
+    const end = Promise.withResolvers<void>();
     const { jobs } = await startRun(admin, () => end.promise);
     const stop = new AbortController();
     const calls = Promise.allSettled([jobs.cancel('job', { signal: stop.signal }), jobs.cancel('job')]);

@@ -2,16 +2,7 @@ import { once } from 'node:events';
 import { schedule, Schedules, type Client, type ScheduledRun, type ScheduleOptions } from '@zkl/client-sdk';
 import { describe, expect, onTestFinished, vi } from 'vitest';
 import { RARELY } from '../../support/stored-job.js';
-import {
-  delayNextSession,
-  isPending,
-  refusal,
-  refuseCommits,
-  settle,
-  sleep,
-  timedTests,
-  withResolvers,
-} from './timed-test.js';
+import { delayNextSession, isPending, refusal, refuseCommits, settle, sleep, timedTests } from './timed-test.js';
 
 const PATH = '/schedules/job';
 const HOUR_MS = 3_600_000;
@@ -152,7 +143,7 @@ describe('an instance of a job', () => {
     { tags: 'slow' },
     async ({ admin, sessions }) => {
       const { job, work } = await start(admin);
-      const finish = withResolvers<void>();
+      const finish = Promise.withResolvers<void>();
       work.mockImplementation(() => job.close().then(() => finish.promise));
       await runNow(admin);
       const closing = job.close();

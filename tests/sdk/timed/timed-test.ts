@@ -10,7 +10,6 @@ import { makeError } from '../../../packages/client-sdk/src/base/api/zkl-error.j
 import { onSession } from '../../../packages/testing/src/fault-injecting-client.js';
 import { hashSynchronously, sleep, stopClock, untilIdle } from '../races/stopped-clock.js';
 
-export { withResolvers } from '../../../packages/client-sdk/src/base/promises/with-resolvers.js';
 export { sleep };
 
 const TEST_MS_MAX = 1_200_000;

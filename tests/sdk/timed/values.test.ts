@@ -1,7 +1,7 @@
 import { AtomicValue, Counter, liveValue, type ZklError } from '@zkl/client-sdk';
 import { expect, vi } from 'vitest';
 import { z } from 'zod';
-import { isPending, refusal, settle, sleep, timedTests, withResolvers } from './timed-test.js';
+import { isPending, refusal, settle, sleep, timedTests } from './timed-test.js';
 
 const it = timedTests();
 const NUMBER = { schema: z.number(), default: 0 };
@@ -62,7 +62,7 @@ it('a live value that is not read yet waits, until its signal is aborted', async
 });
 
 it('a refused watch rejects the start, and is later reported once and retried', async ({ client, admin }) => {
-  const [own, error, revoked] = [client(), refusal('NO_AUTH'), withResolvers<never>()];
+  const [own, error, revoked] = [client(), refusal('NO_AUTH'), Promise.withResolvers<never>()];
   const errors: ZklError[] = [];
   const options = { ...NUMBER, defaultAfterMs: 10, onError: (each: ZklError) => errors.push(each) };
   const refused = { [Symbol.asyncIterator]: () => ({ next: () => revoked.promise }), close: vi.fn() };

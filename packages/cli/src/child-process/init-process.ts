@@ -31,11 +31,11 @@ export function ensureInitProcess(): string | undefined {
     delete env[ODD_VARIABLES];
     return undefined;
   }
-  const { execve } = process as { execve?: (file: string, args: string[], env: object) => never };
-  if (execve === undefined || !existsSync('/bin/sh'))
-    return 'zkl is process 1, and needs Node.js 22.15 or later and /bin/sh to reap what a command leaves behind. To avoid zombies, start it with an init, such as `docker run --init` or tini';
+  // Bun has no `execve`.
+  if (process.execve === undefined || !existsSync('/bin/sh'))
+    return 'zkl is process 1, and needs Node.js and /bin/sh to reap what a command leaves behind. To avoid zombies, start it with an init, such as `docker run --init` or tini';
   const odd = Object.entries(env).filter(([name]) => !/^[a-z_]\w*$/i.test(name));
-  return execve('/bin/sh', ['sh', '-c', INIT, 'zkl', execPath, ...execArgv, ...argv.slice(1)], {
+  return process.execve('/bin/sh', ['sh', '-c', INIT, 'zkl', execPath, ...execArgv, ...argv.slice(1)], {
     ...env,
     [ODD_VARIABLES]: JSON.stringify(Object.fromEntries(odd)),
   });

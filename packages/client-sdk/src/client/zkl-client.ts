@@ -29,7 +29,6 @@ import { Register } from './calls/register.js';
 import { ZklCalls } from './calls/zkl-calls.js';
 import { closedError } from '../engine/work/shutdown-drain.js';
 import { Listeners } from '../engine/shared/listeners.js';
-import { withResolvers } from '../base/promises/with-resolvers.js';
 import { IGNORED_BY_HANDOVERS } from '../base/call-markers/ignored-by-handovers.js';
 
 /**
@@ -187,7 +186,7 @@ export class ZklClient extends ZklCalls implements Client {
 
   /** Lets the pending handovers finish. Otherwise an item or an acknowledgement would be lost. */
   async #finishHandovers(finished: Promise<void>): Promise<void> {
-    const late = withResolvers<void>();
+    const late = Promise.withResolvers<void>();
     const timer = setTimeout(late.resolve, SESSIONS_CLOSE_MS);
     await Promise.race([finished, late.promise]);
     clearTimeout(timer);

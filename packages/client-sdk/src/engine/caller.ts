@@ -1,7 +1,6 @@
 import type { ClientCommand, Query, Reply } from '@zkl/wire';
 import { toZxid } from '../base/zxid.js';
 import { isZklError, type ZklError } from '../base/api/zkl-error.js';
-import { withResolvers } from '../base/promises/with-resolvers.js';
 import type { CallOptions } from '../base/api/call-options.js';
 import { zxid } from '../base/options/validate.js';
 import type { HistoryChange } from './cluster/cluster-uuids.js';
@@ -179,7 +178,7 @@ export class Caller {
       includesReads: true,
       onUnconfirmed: reportToAll,
     });
-    const ended = withResolvers<void>();
+    const ended = Promise.withResolvers<void>();
     const timer = backgroundTimeout(ended.resolve, limitMs);
     const options = { consistency: 'local', signal, timeoutMs: TIMEOUT_MS_MAX } as const;
     const read = aside.caller.read({ kind: 'exists', path: '/' }, undefined, () => undefined, options);

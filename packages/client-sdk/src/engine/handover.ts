@@ -10,7 +10,6 @@
 import { TIMEOUT_MS_MAX } from './shared/resolve-options.js';
 import { TIMER_MS_MAX } from '../base/signals/join-signals.js';
 import { onAbort } from '../base/signals/on-abort.js';
-import { withResolvers } from '../base/promises/with-resolvers.js';
 import type { ClusterAccess } from './cluster-access.js';
 import type { Exclusions } from './stream/writes/exclusions.js';
 import type { PipelineProgress } from './stream/pipeline-progress.js';
@@ -229,7 +228,7 @@ export class Handover {
     problem: string,
   ): Promise<void> {
     const limitMs = Math.ceil(Math.max(0, withinMs));
-    const { promise, resolve } = withResolvers<void>();
+    const { promise, resolve } = Promise.withResolvers<void>();
     const end = (): void => resolve();
     const report = this.#reporter(path, problem);
     const onLimit = (): void => {

@@ -9,7 +9,6 @@ import type { Client } from '../client/api/client.js';
 import type { Caller } from '../engine/caller.js';
 import { decodeText } from '../engine/codec/znode-data.js';
 import { requireTimeout, TIMEOUT_MS_MAX } from '../engine/shared/resolve-options.js';
-import { withResolvers } from '../base/promises/with-resolvers.js';
 import { drainOf, internalsOf } from './internal/internals-of.js';
 import { closedError } from '../engine/work/shutdown-drain.js';
 import { limitRelease } from './lease/release-timeout.js';
@@ -112,7 +111,7 @@ export async function acquireLease(
   using wait = drainOf(client).wait();
   const stop = new JoinedSignal([options.signal, wait.signal]);
   // The entry would outlive the client, and block the lock for its TTL.
-  const finished = withResolvers<unknown>();
+  const finished = Promise.withResolvers<unknown>();
   drainOf(client).stayOpenFor(finished.promise);
   let lease = '';
   let pending: ReturnType<typeof ask> | undefined;

@@ -5,7 +5,6 @@ import { isZklError, makeError, type ZklError } from '../base/api/zkl-error.js';
 import { badArguments, onlyKnown, integerOption } from '../base/options/validate.js';
 import { requirePath } from '../base/options/path.js';
 import { joinSignals } from '../base/signals/join-signals.js';
-import { withResolvers } from '../base/promises/with-resolvers.js';
 import { checkArguments, checkCallOptions, checkClient } from '../base/options/call-arguments.js';
 import { convert, toCodec, type Codec, type StandardSchema } from '../client/typed-znode/codec.js';
 import { TIMEOUT_MS_MAX } from '../engine/shared/resolve-options.js';
@@ -106,7 +105,7 @@ export async function liveValue<T>(client: Client, path: string, options: LiveVa
   let current = fallback;
   const listeners = new Listeners<[value: T, previous: T]>(diagnosticsOf(client), 'onChange', path);
   const closing = new AbortController();
-  const loaded = withResolvers<void>();
+  const loaded = Promise.withResolvers<void>();
   const { wake, next } = createNotifier();
   let [zxid, isStarting] = [-1n, true];
   let watch: Watch | undefined;
@@ -278,10 +277,10 @@ function resolveArguments<T>(
 
 /** `next` resolves at the following call of `wake`. */
 function createNotifier(): { readonly wake: () => void; readonly next: () => Promise<void> } {
-  let changed = withResolvers<void>();
+  let changed = Promise.withResolvers<void>();
   const wake = (): void => {
     changed.resolve();
-    changed = withResolvers<void>();
+    changed = Promise.withResolvers<void>();
   };
   return { wake, next: () => changed.promise };
 }

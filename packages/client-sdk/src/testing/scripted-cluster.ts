@@ -11,7 +11,6 @@ import { ERROR_CODES, type ErrorCode, type Reply } from '@zkl/wire';
 import { onTestFinished, vi } from 'vitest';
 import type { ClientLogFields, ClientOptions } from '../base/api/client-options.js';
 import { isZklError } from '../base/api/zkl-error.js';
-import { withResolvers } from '../base/promises/with-resolvers.js';
 import type { Client } from '../client/api/client.js';
 import type { SessionOptions } from '../client/api/session.js';
 import { createClientOver } from '../client/create-client-over.js';
@@ -37,7 +36,7 @@ class ScriptedCluster {
   supportsCreateWithContainers = false;
   /** Replaces the handshake of new streams. */
   onHello: ((stream: ScriptedStream) => void) | undefined;
-  #opened = withResolvers<void>();
+  #opened = Promise.withResolvers<void>();
 
   /** The newest stream. */
   get stream(): ScriptedStream {
@@ -126,7 +125,7 @@ class ScriptedCluster {
   #add(stream: ScriptedStream): void {
     this.streams.push(stream);
     this.#opened.resolve();
-    this.#opened = withResolvers<void>();
+    this.#opened = Promise.withResolvers<void>();
   }
 
   #welcome(stream: ScriptedStream): void {

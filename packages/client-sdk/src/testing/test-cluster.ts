@@ -37,7 +37,6 @@ import {
 import { createServer as createHttp1Server } from 'node:http';
 import { createServer } from 'node:http2';
 import type { AddressInfo, Server, Socket } from 'node:net';
-import { withResolvers } from '../base/promises/with-resolvers.js';
 import { toBigint } from '../base/zxid.js';
 import { TestTree } from './test-tree.js';
 
@@ -280,7 +279,7 @@ export class TestServer {
     reader.reset(operations);
     const replies: Promise<Reply>[] = [];
     for (let before: Promise<unknown> = Promise.resolve(); reader.next();) {
-      const { promise, resolve } = withResolvers<void>();
+      const { promise, resolve } = Promise.withResolvers<void>();
       replies.push(this.#operate(reader, before, resolve));
       before = promise;
     }

@@ -5,17 +5,9 @@ export interface Deferred<T> {
   readonly reject: (reason: Error) => void;
 }
 
-/**
- * Like `Promise.withResolvers`, which Node.js 20 lacks. A rejection that is never awaited is not
- * reported as unhandled.
- */
+/** Like `Promise.withResolvers`, but a rejection that is never awaited is not reported. */
 export function deferred<T>(): Deferred<T> {
-  let resolve: (value: T) => void = () => undefined;
-  let reject: (reason: Error) => void = () => undefined;
-  const promise = new Promise<T>((settle, fail) => {
-    resolve = settle;
-    reject = fail;
-  });
-  promise.catch(() => undefined);
-  return { promise, resolve, reject };
+  const resolvers = Promise.withResolvers<T>();
+  resolvers.promise.catch(() => undefined);
+  return resolvers;
 }

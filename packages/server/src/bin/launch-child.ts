@@ -3,7 +3,6 @@
  * to the application before it takes the time to load the server.
  */
 import { enableCompileCache } from '../base/process/compile-cache.js';
-import { provideToBase64 } from './to-base64-polyfill.js';
 
 // A terminal, systemd and PM2 signal every process of an application. The application needs its
 // server to release its locks, so it alone decides when the server stops.
@@ -15,7 +14,6 @@ const die = (): boolean => process.kill(process.pid, 'SIGKILL');
 process.on('disconnect', die);
 if (!process.connected) die();
 
-provideToBase64();
 enableCompileCache();
 const { serveParent } = await import('./child.js');
 serveParent();

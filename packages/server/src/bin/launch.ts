@@ -5,10 +5,8 @@
  * Node.js API that the server uses, and only then imports the server.
  */
 import zlib from 'node:zlib';
-import { provideToBase64 } from './to-base64-polyfill.js';
 
 if (typeof zlib.crc32 === 'function') {
-  provideToBase64();
   const { enableCompileCache } = await import('../base/process/compile-cache.js');
   enableCompileCache();
   await import('./zkl-server.js');

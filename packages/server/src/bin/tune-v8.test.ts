@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
 import { flagsFor } from './tune-v8.js';
 
-it('gives V8 only flags that it knows, on each version of Node.js', () => {
+it('gives V8 only flags that it knows', () => {
   const flags = Object.keys(flagsFor(process.versions.v8));
   expect(flags.length).toBeGreaterThan(1);
   const known = execFileSync(process.execPath, ['--v8-options'], { encoding: 'utf8', maxBuffer: 16 * 1024 * 1024 });

@@ -16,35 +16,25 @@ const COLLECT_LATER: Flags = { '--heap-growing-percent': 150 };
  * none of them hot. With V8's defaults, a freshly started server spends a quarter of its CPU time
  * in unoptimized code for many seconds.
  *
- * Up to V8 11 the threshold is measured in executed bytecode (default 67,584), and later in calls
- * (default 3,000).
- *
- * The compilations delay a few of the first writes. With still lower thresholds, V8 discards too
- * much of its code.
+ * The threshold is measured in calls (default 3,000). The compilations delay a few of the first
+ * writes. With still lower thresholds, V8 discards too much of its code.
  */
-const COMPILE_SOONER_BY_BYTECODE: Flags = { '--interrupt-budget': 20_000 };
-const COMPILE_SOONER_BY_CALLS: Flags = { '--invocation-count-for-turbofan': 900 };
-/** Node.js 24 adds Maglev, a much cheaper compiler, which can start after a few calls. */
+const COMPILE_SOONER: Flags = { '--invocation-count-for-turbofan': 900 };
+/** Maglev is a much cheaper compiler, which can start after a few calls. */
 const MAGLEV_SOONER: Flags = { '--invocation-count-for-maglev': 30, '--minimum-invocations-after-ic-update': 30 };
 
 /**
- * V8 runs a cheap minor collection when new buffers take twice this size, and a full one after 64
- * MiB. With the default of Node.js 24 the full one always comes first. Once the heap exists, the
- * flag does not change the size of the young generation.
+ * By default, V8 runs a full collection after 64 MiB of new buffers, before a cheap minor one could
+ * free them. This flag replaces the fixed 64 MiB with the heap's growing limit.
  */
-const FREE_BUFFERS_YOUNG: Flags = { '--scavenger-max-new-space-capacity-mb': 4 };
-/** Node.js 26 lacks that flag. This one replaces the fixed 64 MiB with the heap's growing limit. */
 const COUNT_BUFFERS_WITH_HEAP: Flags = { '--external-memory-accounted-in-global-limit': true };
 
 /**
- * Flags by V8 major version, for Node.js 20, 22, 24 and 26. Other versions get no flags, because V8
+ * Flags by V8 major version, 14 being that of Node.js 26. Other versions get no flags, because V8
  * prints an error for an unknown flag.
  */
 const FLAGS: Readonly<Record<string, Flags>> = {
-  11: { ...COLLECT_LATER, ...COMPILE_SOONER_BY_BYTECODE },
-  12: { ...COLLECT_LATER, ...COMPILE_SOONER_BY_CALLS },
-  13: { ...COLLECT_LATER, ...COMPILE_SOONER_BY_CALLS, ...MAGLEV_SOONER, ...FREE_BUFFERS_YOUNG },
-  14: { ...COLLECT_LATER, ...COMPILE_SOONER_BY_CALLS, ...MAGLEV_SOONER, ...COUNT_BUFFERS_WITH_HEAP },
+  14: { ...COLLECT_LATER, ...COMPILE_SOONER, ...MAGLEV_SOONER, ...COUNT_BUFFERS_WITH_HEAP },
 };
 
 /** Returns the flags to set for the V8 version `v8`. */

@@ -3,8 +3,8 @@ import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 /** The young generation stops doubling once it has reached this size. */
 const YOUNG_BYTES = 24 * 1024 * 1024;
 const CHECK_INTERVAL_MS = 10;
-/** The versions of V8 in Node.js 20 to 26. Others might print an error for an unknown flag. */
-const KNOWN_V8 = /^1[1-4]\./;
+/** The version of V8 in Node.js 26. Others might print an error for an unknown flag. */
+const KNOWN_V8 = /^14\./;
 
 /**
  * Keeps V8 from growing its heap to many times what a long command retains, until the result is

@@ -8,7 +8,6 @@ export interface ContextStorage<T> {
   getStore(): T | undefined;
   run<R>(store: T, callback: () => R): R;
   enterWith(store: T): void;
-  disable(): void;
 }
 
 /** Undefined in browsers, which have no async context. */

@@ -13,8 +13,8 @@ export const dispose: typeof Symbol.dispose = Symbol.dispose ?? (Symbol.for('Sym
 /**
  * Combines several signals and a timeout into one signal. It is aborted with the reason of the
  * first signal that is aborted, or with a `TimeoutError`. It replaces `AbortSignal.timeout` and
- * `AbortSignal.any`; the latter loses timeouts on Node.js 20, and may lose a signal whose
- * controller was garbage-collected.
+ * `AbortSignal.any`; the latter holds its sources weakly, and in some runtimes loses a timeout or a
+ * signal whose controller was garbage-collected.
  *
  * Release the result when you are done with it, with `using` or {@link JoinedSignal.release}. Until
  * then its timeout keeps the process alive. An aborted signal is released automatically.

@@ -1,4 +1,3 @@
-import { withResolvers } from '../../base/promises/with-resolvers.js';
 import type { Diagnostics } from '../../engine/shared/background-diagnostics.js';
 import { Listeners } from '../../engine/shared/listeners.js';
 
@@ -9,7 +8,7 @@ import { Listeners } from '../../engine/shared/listeners.js';
  */
 export class StateFeed<S> implements AsyncIterable<S> {
   readonly #listeners: Listeners<[S]>;
-  #changed = withResolvers<void>();
+  #changed = Promise.withResolvers<void>();
   #state: S;
   #changes = 0;
   #ended = false;
@@ -29,7 +28,7 @@ export class StateFeed<S> implements AsyncIterable<S> {
     this.#changes += 1;
     this.#listeners.emitSoon(state);
     this.#changed.resolve();
-    this.#changed = withResolvers<void>();
+    this.#changed = Promise.withResolvers<void>();
   }
 
   /** Sets the final state. */

@@ -33,7 +33,7 @@ export function jsonText(data: Uint8Array | null): string {
   }
 }
 
-/** Parses valid JSON without rounding a number. Node.js 20 does not give revivers the source. */
+/** Parses valid JSON without rounding a number. Not every browser gives revivers the source. */
 export function parseExactly(text: string): unknown {
   const mark = newMark();
   const marked = text.replace(STRING_OR_NUMBER, (token) =>

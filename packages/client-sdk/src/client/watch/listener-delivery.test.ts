@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { withResolvers } from '../../base/promises/with-resolvers.js';
 import { ListenerDelivery } from './listener-delivery.js';
 import { StepBuffer } from './step-buffer.js';
 import type { ChangeEvent, WatchEvent, WatchStep } from '../../base/api/watch.js';
@@ -79,7 +78,7 @@ describe('calling a listener', () => {
   });
 
   it('holds the next event back until what the listener returned has resolved; meanwhile the buffer fills', async () => {
-    const waits = [withResolvers<void>(), withResolvers<void>()];
+    const waits = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
     const { seen, buffer } = start((path) =>
       path === '/a' ? waits[0]?.promise : path === '/b' ? waits[1]?.promise : 0,
     );
@@ -119,7 +118,7 @@ describe('calling a listener', () => {
   });
 
   it('tells what waits before an error that comes while the listener is waited for', async () => {
-    const wait = withResolvers<void>();
+    const wait = Promise.withResolvers<void>();
     const { seen, buffer, over } = start((path) => (path === '/a' ? wait.promise : undefined));
     await turn();
     buffer.push(step(1, '/a'));

@@ -1,6 +1,5 @@
 import { captureContext, type Context } from '../../base/runtime/async-context.js';
 import { isThenable } from '../../base/promises/is-thenable.js';
-import { withResolvers, type Resolvers } from '../../base/promises/with-resolvers.js';
 import type { WatchIteratorEvents } from './watch-iterator.js';
 import type { StepBuffer, StepConsumer } from './step-buffer.js';
 import type { WatchStep } from '../../base/api/watch.js';
@@ -21,7 +20,7 @@ export class ListenerDelivery<T> implements StepConsumer {
   readonly #itemsOf: (step: WatchStep) => readonly T[];
   readonly #listener: (item: T) => unknown;
   readonly #events: WatchIteratorEvents;
-  readonly #over: Resolvers<void> = withResolvers();
+  readonly #over: PromiseWithResolvers<void> = Promise.withResolvers();
   /** The remaining items of a step, while the listener's promise is pending. */
   #items: readonly T[] = NOTHING;
   #next = 0;

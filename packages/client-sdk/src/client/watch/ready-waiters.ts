@@ -1,5 +1,3 @@
-import { withResolvers } from '../../base/promises/with-resolvers.js';
-
 /** The callers of `ready` that wait for a watch to be registered, each with its own timeout. */
 export class ReadyWaiters {
   #at: bigint | undefined;
@@ -13,7 +11,7 @@ export class ReadyWaiters {
    */
   wait(timeoutMs: number, onLate: () => unknown): Promise<bigint> {
     if (this.#at !== undefined) return Promise.resolve(this.#at);
-    const { promise, resolve, reject } = withResolvers<bigint>();
+    const { promise, resolve, reject } = Promise.withResolvers<bigint>();
     // A caller may use `ready` only to start the watch, and ignore the promise.
     promise.catch(() => undefined);
     if (this.#ended !== undefined) {

@@ -1,4 +1,3 @@
-import { withResolvers } from '../../base/promises/with-resolvers.js';
 import type { StepBuffer } from './step-buffer.js';
 import type { WatchStep } from '../../base/api/watch.js';
 
@@ -65,7 +64,7 @@ export class WatchIterator<T> implements AsyncIterableIterator<T, undefined, und
    */
   async #nextInLine(): Promise<IteratorResult<T, undefined>> {
     const before = this.#last;
-    const { promise, resolve } = withResolvers<void>();
+    const { promise, resolve } = Promise.withResolvers<void>();
     this.#last = promise;
     this.#queued += 1;
     try {

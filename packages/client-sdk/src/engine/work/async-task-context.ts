@@ -35,17 +35,14 @@ interface Tracking {
   /** The tasks that enclose the running code, outermost first. Some may have finished. */
   readonly storage: ContextStorage<readonly Task[]> | undefined;
   readonly running: WeakSet<Task>;
-  storageUsers: number;
 }
 
 /** The state is global, because a process may load the client in both module formats. */
 const TRACKING = Symbol.for('zkl.tasks');
-const tracking = ((globalThis as { [TRACKING]?: Tracking })[TRACKING] ??= {
+const { storage, running } = ((globalThis as { [TRACKING]?: Tracking })[TRACKING] ??= {
   storage: createContextStorage(),
   running: new WeakSet(),
-  storageUsers: 0,
 });
-const { storage, running } = tracking;
 
 const NO_TASKS: readonly Task[] = [];
 
@@ -62,31 +59,14 @@ export function enclosingTasks(): readonly Task[] {
   return tasks.every(isRunning) ? tasks : tasks.filter(isRunning);
 }
 
-/** Tracks async contexts until the returned function is called. */
-export function trackContexts(): () => void {
-  // A storage is enabled by its first use.
-  if (tracking.storageUsers === 0) storage?.run([], () => undefined);
-  tracking.storageUsers += 1;
-  return stopTracking;
-}
-
-function stopTracking(): void {
-  tracking.storageUsers -= 1;
-  // Before Node.js 24, an enabled storage slows down every promise of the process. In Cloudflare
-  // Workers, `disable` throws.
-  if (tracking.storageUsers === 0) ifPermitted(() => storage?.disable());
-}
-
 /** Counts a task as running until the returned function is called. */
 export function beginTask(task: Task): () => void {
-  trackContexts();
   running.add(task);
   return () => {
     running.delete(task);
     // Timers and promises keep their async context, and with it this task. If the task still led to
     // its holding, whose timers have the context of the task before, none would ever be freed.
     Object.assign(task, { stop: undefined, onStuck: undefined, blocks: undefined, interruption: undefined });
-    stopTracking();
   };
 }
 

@@ -1,4 +1,4 @@
-import { enterTask, trackContexts, type Task } from './async-task-context.js';
+import { enterTask, type Task } from './async-task-context.js';
 import type { Work } from './run-user-function.js';
 
 /** Starts the task of the next loop body, if any. Call the result when the generator resumes. */
@@ -24,8 +24,7 @@ export function withLoopTasks<T>(
     return generator;
   };
   generator.next = async () => {
-    // Before Node.js 24, the loop's `await` gets a context only if tracking has already started.
-    const result = await next().finally(trackContexts());
+    const result = await next();
     if (result.done === true) return result;
     return {
       done: false,

@@ -1,4 +1,3 @@
-import type { AsyncLocalStorage } from 'node:async_hooks';
 import { inspect } from 'node:util';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { makeError } from '../../base/api/zkl-error.js';
@@ -17,20 +16,6 @@ function setUp({ isJob = false, outlivesFunction = false } = {}) {
     work.run(() => work.call(() => fn(work.argument({ token: 1n }))));
   return { drain, stop, work, run };
 }
-
-it('async contexts are tracked until the last task has finished', () => {
-  const tracking = Reflect.get(globalThis, Symbol.for('zkl.tasks')) as { storage: AsyncLocalStorage<unknown> };
-  // Other tests may have left tasks running.
-  const others = { ...tracking };
-  Object.assign(tracking, { storageUsers: 0 });
-  const disable = vi.spyOn(tracking.storage, 'disable').mockReturnValue();
-  onTestFinished(() => (disable.mockRestore(), void Object.assign(tracking, others)));
-  const calls = [beginTask({ name: 'first' }), beginTask({ name: 'second' })].map((finish) => {
-    finish();
-    return disable.mock.calls.length;
-  });
-  expect(calls).toEqual([0, 1]);
-});
 
 it.each<[string, (argument: Argument) => unknown, string]>([
   ['ignores', () => undefined, 'succeeded'],

@@ -1,6 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { onAbort } from '../../base/signals/on-abort.js';
-import { withResolvers } from '../../base/promises/with-resolvers.js';
 import { Diagnostics } from '../shared/background-diagnostics.js';
 import { callerInterruption, Drain } from './shutdown-drain.js';
 import { inTask, type Task } from './async-task-context.js';
@@ -24,7 +23,7 @@ afterEach(() => {
 /** Starts a task that runs until the test finishes it. */
 function start(fields: Partial<Task> = {}, owner: Drain = drain) {
   const task: Task = { name: 'A task', onStuck: vi.fn(), ...fields };
-  const { promise, resolve } = withResolvers<void>();
+  const { promise, resolve } = Promise.withResolvers<void>();
   void owner.run(task, () => promise);
   unfinished.push(resolve);
   const finish = async (): Promise<void> => {
@@ -111,7 +110,7 @@ describe('the release', () => {
   });
 
   it('waits up to a second for an acquisition to be undone', async () => {
-    drain.stayOpenFor(withResolvers().promise);
+    drain.stayOpenFor(Promise.withResolvers().promise);
     const onClosed = close();
     await vi.advanceTimersByTimeAsync(999);
     expect(onClosed).not.toHaveBeenCalled();

@@ -7,7 +7,6 @@ import { makeError, waitTimeout, type ZklError } from '../../base/api/zkl-error.
 import { backgroundTimeout, ProcessHold } from '../../base/runtime/keep-process-alive.js';
 import { dispose } from '../../base/signals/join-signals.js';
 import { onAbort } from '../../base/signals/on-abort.js';
-import { withResolvers } from '../../base/promises/with-resolvers.js';
 import { beginTask, enclosingTasks, HAS_ASYNC_CONTEXT, interrupt, inTask, type Task } from './async-task-context.js';
 
 /** Well below the 10 s after which Docker kills a process. */
@@ -57,8 +56,8 @@ export class Drain {
   readonly #overdue = new AbortController();
   readonly #noLocks = new AbortController();
   readonly #hold = new ProcessHold();
-  readonly #closed = withResolvers<void>();
-  readonly #onlyClosersLeft = withResolvers<void>();
+  readonly #closed = Promise.withResolvers<void>();
+  readonly #onlyClosersLeft = Promise.withResolvers<void>();
   #state: 'open' | 'draining' | 'overdue' | 'released' = 'open';
   #waits = 0;
   #steps: DrainSteps | undefined;
@@ -254,7 +253,7 @@ export class Drain {
     this.#stopWaiting('released');
     this.refuseLocks();
     if (this.#acquisitions.size > 0) {
-      const late = withResolvers<void>();
+      const late = Promise.withResolvers<void>();
       const timer = setTimeout(late.resolve, UNDO_MS);
       await Promise.race([Promise.allSettled(this.#acquisitions), late.promise]);
       clearTimeout(timer);

@@ -1,6 +1,6 @@
 /**
- * Jest on Node.js 20 and some browsers have no `Symbol.asyncDispose`. Compiled `await using`
- * statements then look for this registered symbol, which sessions and holdings do not have.
+ * Some browsers have no `Symbol.asyncDispose`. Compiled `await using` statements then look for this
+ * registered symbol, which sessions and holdings do not have.
  */
 const asyncDispose: typeof Symbol.asyncDispose =
   Symbol.asyncDispose ?? (Symbol.for('Symbol.asyncDispose') as typeof Symbol.asyncDispose);

@@ -1,5 +1,4 @@
 import { isZklError } from '../../base/api/zkl-error.js';
-import { withResolvers } from '../../base/promises/with-resolvers.js';
 import type { Session } from '../../client/api/session.js';
 
 /** The promise `ready` of a recipe that runs in the background. */
@@ -16,7 +15,7 @@ export interface Readiness {
  * process like any other invalid option, unless the application handles it.
  */
 export function createReadyPromise(): Readiness {
-  const { promise, resolve, reject } = withResolvers<void>();
+  const { promise, resolve, reject } = Promise.withResolvers<void>();
   return {
     promise,
     resolve,

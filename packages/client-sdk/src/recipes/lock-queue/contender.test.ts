@@ -1,7 +1,6 @@
 import { setImmediate as settle } from 'node:timers/promises';
 import type { TurnReply } from '@zkl/wire';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { withResolvers } from '../../base/promises/with-resolvers.js';
 import { MemoryQueue, QUEUE_PATH } from '../../testing/memory-lock-queue.js';
 import { Contender, acquireIfFree, untilFirst, type QueueOptions } from './contender.js';
 import { QUEUE_PAGE_SIZE } from './entries-ahead.js';
@@ -222,7 +221,7 @@ it('a try does not report a held lock if its session expires during the read', a
 });
 
 it.each(['a watch', 'the server'])('a turn that %s reports is void if the session is overdue', async (source) => {
-  const [holder, turn] = [queue.add(), withResolvers<TurnReply>()];
+  const [holder, turn] = [queue.add(), Promise.withResolvers<TurnReply>()];
   if (source === 'the server') queue.turn = turn.promise;
   const waiter = await join();
   // After a pause of the process, only a read of the signal detects the expiry.

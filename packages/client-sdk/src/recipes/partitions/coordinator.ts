@@ -1,7 +1,6 @@
 import type { Mirror } from '../../base/api/mirror.js';
 import type { Session } from '../../client/api/session.js';
 import { isZklError } from '../../base/api/zkl-error.js';
-import { withResolvers } from '../../base/promises/with-resolvers.js';
 import { deferCleanup } from '../internal/defer-cleanup.js';
 import { pause } from '../internal/retry.js';
 import { RECIPE_CALL_OPTIONS } from '../internal/ownership/own-znode.js';
@@ -20,7 +19,7 @@ import { IGNORED_BY_HANDOVERS } from '../../base/call-markers/ignored-by-handove
 export async function coordinate(session: Session, path: string, delayMs: number, signal: AbortSignal): Promise<never> {
   const mirror = await session.mirror(path, { ...IGNORED_BY_HANDOVERS, signal });
   await using _ = deferCleanup(() => mirror.close());
-  let changed = withResolvers<void>();
+  let changed = Promise.withResolvers<void>();
   // Workers ignore data that is not an assignment, so the last valid one stays in effect.
   const read = (): Assignment | undefined => parseAssignment(mirror.get(mirror.path)?.text() ?? '');
   let current: Assignment = read() ?? new Map();
@@ -31,7 +30,7 @@ export async function coordinate(session: Session, path: string, delayMs: number
   for (;;) {
     await pause(mirror.signal, delayMs);
     mirror.signal.throwIfAborted();
-    changed = withResolvers<void>();
+    changed = Promise.withResolvers<void>();
     await untilAborted(rebalance(session, mirror, current), signal);
     await untilAborted(changed.promise, mirror.signal);
   }

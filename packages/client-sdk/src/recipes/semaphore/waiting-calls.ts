@@ -1,6 +1,5 @@
 import { captureContext, type Context } from '../../base/runtime/async-context.js';
 import { onAbort } from '../../base/signals/on-abort.js';
-import { withResolvers } from '../../base/promises/with-resolvers.js';
 import type { Session } from '../../client/api/session.js';
 import { outsideTasks } from '../../engine/work/async-task-context.js';
 import { afterHandovers } from '../internal/handover.js';
@@ -91,7 +90,7 @@ class WaitingCalls {
   }
 
   add({ data, ifAvailable }: PermitRequest, signal: AbortSignal): Promise<OwnEntry | undefined> {
-    const { promise, resolve, reject } = withResolvers<OwnEntry | undefined>();
+    const { promise, resolve, reject } = Promise.withResolvers<OwnEntry | undefined>();
     const call = { data, context: captureContext(), resolve, reject };
     this.#calls.add(call);
     if (ifAvailable) this.#tries.add(call);
@@ -133,7 +132,7 @@ class WaitingCalls {
 
   async #step(): Promise<void> {
     const { queue } = this;
-    const woken = withResolvers<void>();
+    const woken = Promise.withResolvers<void>();
     this.#wake = woken.resolve;
     const own = this.#entry;
     if (own !== undefined && queue.allowance(own) > 0) return await this.#exchange(own);

@@ -21,10 +21,10 @@ export function createHttp1(limits: ResolvedPortLimits): Server {
  * the port hands it connections.
  */
 export function createHttp2(limits: ResolvedPortLimits): Http2Server {
-  // nghttp2's own limit on resets also counts cancelled watches, so `Http2Guard` takes its place.
-  const later = { streamResetBurst: 10 * limits.http2ResetBurst, streamResetRate: 1_000 * limits.http2ResetsPerSecond };
   return createHttp2Server({
-    ...later,
+    // nghttp2's own limit on resets also counts cancelled watches, so `Http2Guard` takes its place.
+    streamResetBurst: 10 * limits.http2ResetBurst,
+    streamResetRate: 1_000 * limits.http2ResetsPerSecond,
     // In MB. Reaching it would close the connection. Unsent responses are limited by `Holding`, and
     // requests by the flow-control windows and the number of streams.
     maxSessionMemory: 4_096,

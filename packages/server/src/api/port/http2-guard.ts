@@ -9,14 +9,6 @@ import type { ResolvedPortLimits } from '../../options/port-limits.js';
 const PING_ACK_BYTES = 17;
 const SETTINGS_ACK_BYTES = 9;
 
-const [MAJOR = 0, MINOR = 0] = process.versions.node.split('.').map(Number);
-/**
- * Before Node.js 22.10, nghttp2 fails a connection after 1,000 resets plus 33 a second, and no
- * option changes that. This limit is a little lower.
- */
-const FIXED_RESET_LIMIT =
-  MAJOR < 22 || (MAJOR === 22 && MINOR < 10) ? { http2ResetBurst: 700, http2ResetsPerSecond: 32 } : undefined;
-
 /** The guard's state for one HTTP/2 connection. */
 interface Watched {
   streams: number;
@@ -26,8 +18,6 @@ interface Watched {
   readonly control: ControlFrames;
   /** Rate limit for streams that the client resets before they are answered. */
   readonly resets: ResetBucket;
-  /** Counts the resets of answered streams, if nghttp2 has a fixed limit for them. */
-  readonly cancels: ResetBucket | undefined;
   readonly uploads: UploadPings;
   pinged: boolean;
 }
@@ -65,7 +55,6 @@ export class Http2Guard {
       idleSinceMs: performance.now(),
       control: new ControlFrames(this.#limits.http2ControlFramesMax, () => bytesWritten(session)),
       resets: new ResetBucket(this.#limits),
-      cancels: FIXED_RESET_LIMIT && new ResetBucket(FIXED_RESET_LIMIT),
       uploads: new UploadPings(session),
       pinged: false,
     };
@@ -115,8 +104,6 @@ export class Http2Guard {
       if (!stream.aborted) return;
       // Cancelling is how a watch ends, so only streams without a response count as a flood.
       if (!stream.headersSent) this.#onReset(session, watched);
-      // After a graceful GOAWAY the open streams continue, and new ones use another connection.
-      else if (watched.cancels?.admit() === false) setImmediate(() => session.close());
     });
   }
 

@@ -14,8 +14,8 @@ const FREE_BYTES_MIN = 256 * 1024 * 1024;
 const WRITABLE_BY_OTHERS = 0o022;
 const STICKY = 0o1000;
 
-/** Node.js 20 has neither function. */
-const runtime = nodeModule as { enableCompileCache?(directory: string): unknown; flushCompileCache?(): void };
+/** Bun and Deno imitate only a part of `node:module`, and must get as far as `requireNode`. */
+const runtime: Partial<Pick<typeof nodeModule, 'enableCompileCache' | 'flushCompileCache'>> = nodeModule;
 
 /**
  * Caches the modules that are imported from now on, if there is a safe place for them. Node.js's
@@ -23,9 +23,9 @@ const runtime = nodeModule as { enableCompileCache?(directory: string): unknown;
  */
 export function enableCompileCache(): void {
   const { NODE_COMPILE_CACHE, NODE_DISABLE_COMPILE_CACHE } = process.env;
-  if (runtime.enableCompileCache === undefined || NODE_COMPILE_CACHE || NODE_DISABLE_COMPILE_CACHE) return;
+  if (NODE_COMPILE_CACHE || NODE_DISABLE_COMPILE_CACHE) return;
   const directory = prepareCacheDirectory(process.env);
-  if (directory !== undefined) runtime.enableCompileCache(directory);
+  if (directory !== undefined) runtime.enableCompileCache?.(directory);
 }
 
 /** Writes the new entries. Node.js would do so at exit, which a killed process never reaches. */

@@ -5,7 +5,7 @@ import { availableParallelism } from 'node:os';
  * server cannot set them for itself. The files in `deploy` repeat them.
  */
 export const SERVER_NODE_FLAGS: readonly string[] = [
-  // Limits V8's young generation to 32 MiB, which Node.js 24 would let grow to 128 MiB.
+  // Limits V8's young generation to 32 MiB, which Node.js would let grow to 128 MiB.
   '--max-semi-space-size=16',
   // Gives V8 one background thread fewer than there are cores. On a small machine, the default of
   // four keeps the event loop waiting while they compile or collect garbage. A large machine keeps

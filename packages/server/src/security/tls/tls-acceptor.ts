@@ -160,8 +160,8 @@ export function optionsOf({ pems }: TlsMaterial, { role, certificates }: TlsAcce
     // that the remote side can read.
     rejectUnauthorized: false,
     ALPNProtocols: ['zkl', 'h2', 'http/1.1'],
-    // Disable session tickets: on Node.js 20 and 22, a client without a certificate is marked as
-    // authorized when it resumes a session.
+    // Disable session tickets, so that every connection presents its certificate. Node.js has had a
+    // bug that marks a client without one as authorized when it resumes a session.
     secureOptions: constants.SSL_OP_NO_TICKET,
   };
 }
@@ -171,7 +171,7 @@ export function optionsOf({ pems }: TlsMaterial, { role, certificates }: TlsAcce
  * `securityOf` and returns undefined.
  */
 export function verifyRemote(secure: TLSSocket, { role, certificates }: TlsAcceptRules): string | undefined {
-  // `getPeerCertificate` is faster on Node.js 20, but crashes Node.js 26 for a Brainpool key.
+  // `getPeerCertificate` crashes Node.js 26 for a Brainpool key.
   const certificate = certificates === 'none' ? undefined : secure.getPeerX509Certificate();
   if (certificate === undefined) {
     if (certificates === 'required')

@@ -1,5 +1,3 @@
-import { withResolvers } from '../../../base/promises/with-resolvers.js';
-
 /** Writes that may finish in any order. Waiting for all takes constant time and space. */
 export class PendingWrites {
   #count = 0;
@@ -16,7 +14,7 @@ export class PendingWrites {
 
   /** Counts a write as pending, until the result is first called. */
   begin(): () => void {
-    const { promise, resolve } = withResolvers<void>();
+    const { promise, resolve } = Promise.withResolvers<void>();
     let isPending = true;
     this.#count += 1;
     this.#all = this.#all?.then(() => promise) ?? promise;

@@ -6,7 +6,6 @@
  * shared queues run in another context. A znode's backlog is therefore skipped only if it got no
  * update while the function ran, or if it is long and still grows after the function's end.
  */
-import { withResolvers } from '../../../base/promises/with-resolvers.js';
 import { PendingWrites } from './pending-writes.js';
 import { enclosingTasks, type FunctionRun, type Task } from '../../work/async-task-context.js';
 
@@ -21,7 +20,7 @@ type Wait = Promise<unknown> | undefined;
 class Backlog {
   readonly writes: PendingWrites = new PendingWrites();
   grownAtMs = 0;
-  #growth = withResolvers<void>();
+  #growth = Promise.withResolvers<void>();
 
   /** Resolves when the next write is added. */
   get grown(): Promise<void> {
@@ -31,7 +30,7 @@ class Backlog {
   add(): () => void {
     this.grownAtMs = performance.now();
     this.#growth.resolve();
-    this.#growth = withResolvers<void>();
+    this.#growth = Promise.withResolvers<void>();
     return this.writes.begin();
   }
 }

@@ -1,7 +1,6 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { withResolvers } from '../../../base/promises/with-resolvers.js';
 import type { Session } from '../../../client/api/session.js';
 import { INTERNALS } from '../../../client/internals.js';
 import { fakeInternals } from '../../../testing/fake-internals.js';
@@ -46,7 +45,7 @@ it('closes the session a minute after its last use', async () => {
 it('forgets a call that gives up while the session opens, and serves the others in order', async () => {
   setFlagsFromString('--expose-gc');
   const { session } = setUp();
-  const opening = withResolvers<Session>();
+  const opening = Promise.withResolvers<Session>();
   const client = { session: () => opening.promise };
   const served: string[] = [];
   const call = async (name: string, signal = session.signal): Promise<void> => {

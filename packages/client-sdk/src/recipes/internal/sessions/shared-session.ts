@@ -11,7 +11,6 @@ import { untilAborted } from '../until-aborted.js';
 import { backgroundTimeout } from '../../../base/runtime/keep-process-alive.js';
 import { dispose } from '../../../base/signals/join-signals.js';
 import { onAbort } from '../../../base/signals/on-abort.js';
-import { withResolvers } from '../../../base/promises/with-resolvers.js';
 import { IGNORED_BY_HANDOVERS } from '../../../base/call-markers/ignored-by-handovers.js';
 
 /** How long the shared session stays open after its last use, in milliseconds. */
@@ -136,7 +135,7 @@ class SharedSession {
 }
 
 function waitIn(waiting: Set<() => void>, signal: AbortSignal): Promise<void> {
-  const { promise, resolve } = withResolvers<void>();
+  const { promise, resolve } = Promise.withResolvers<void>();
   waiting.add(resolve);
   return untilAborted(promise, signal).finally(() => waiting.delete(resolve));
 }

@@ -2,7 +2,6 @@ import type { Transaction, TransactionResult } from '../../../base/api/transacti
 import { isZklError } from '../../../base/api/zkl-error.js';
 import { ifPermitted } from '../../../base/runtime/try-node-api.js';
 import { onAbort } from '../../../base/signals/on-abort.js';
-import { withResolvers } from '../../../base/promises/with-resolvers.js';
 import type { Session } from '../../../client/api/session.js';
 import { decodeText } from '../../../engine/codec/znode-data.js';
 import { lostError, type Contender } from '../../lock-queue/contender.js';
@@ -179,7 +178,7 @@ export class FencedJob {
    */
   async wait(reading: Reading, wakeAt: number, awaitsRunner: boolean, signal: AbortSignal): Promise<void> {
     const done = new AbortController();
-    const { promise, resolve, reject } = withResolvers<void>();
+    const { promise, resolve, reject } = Promise.withResolvers<void>();
     const cancels = [
       onAbort(signal, resolve),
       onAbort(this.session.signal, resolve),

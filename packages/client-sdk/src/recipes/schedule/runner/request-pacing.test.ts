@@ -1,12 +1,11 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, it, vi } from 'vitest';
-import { withResolvers } from '../../../base/promises/with-resolvers.js';
 import type { Session } from '../../../client/api/session.js';
 import { paced } from './request-pacing.js';
 
 it('steps beyond the window wait, survive a failure, and do not start after an abort', async () => {
   const [session, kept, retired] = [{} as Session, new AbortController(), new AbortController()];
-  const response = withResolvers<void>();
+  const response = Promise.withResolvers<void>();
   const step = vi.fn(() => response.promise);
   const results = Array.from({ length: 600 }, (_, index) =>
     paced(session, (index < 500 ? kept : retired).signal, step),
