@@ -19,7 +19,8 @@ outputs:
 
 # A JavaScript action runs on the runner's private Node.js. A composite action would need
 # actions/setup-node, which replaces the Node.js of all later steps. The action also needs npm,
-# which a job in an Alpine container has to install first.
+# which a job in an Alpine container has to install first. The runner offers nothing newer than
+# node24, so the servers and `zkl` must keep working on that version.
 runs:
   using: node24
   main: tools/action/start.mjs

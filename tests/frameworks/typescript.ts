@@ -2,7 +2,7 @@
 import ts from 'typescript';
 import type { Files } from './sources.js';
 
-export const TYPESCRIPT = { '@types/node': '20.19.43', typescript: '6.0.3' };
+export const TYPESCRIPT = { '@types/node': '26.6.13', typescript: '6.0.3' };
 export const TYPE_CHECK = ['../node_modules/typescript/bin/tsc'];
 
 const CHECKS = {
@@ -10,7 +10,7 @@ const CHECKS = {
   noEmit: true,
   isolatedModules: true,
   skipLibCheck: true,
-  target: 'es2023',
+  target: 'es2025',
   types: ['node'],
 };
 const DECORATORS = { experimentalDecorators: true, emitDecoratorMetadata: true };
@@ -29,7 +29,7 @@ export function bundledProject(sources: Files): Files {
 /** A project that Node.js runs, with the files that `tsc --watch` would write to `dist`. */
 export function compiledProject(type: 'module' | 'commonjs', sources: Files): Files {
   const module = type === 'module' ? ts.ModuleKind.ES2022 : ts.ModuleKind.CommonJS;
-  const options = { ...DECORATORS, module, target: ts.ScriptTarget.ES2023 };
+  const options = { ...DECORATORS, module, target: ts.ScriptTarget.ES2025 };
   const outputs = Object.entries(sources)
     .filter(([name]) => name.endsWith('.ts'))
     .map(([name, text]) => [`dist/${name.replace(/\.ts$/, '.js')}`, ts.transpile(text, options)] as const);

@@ -1,6 +1,6 @@
 /** Builds the command `zkl` from the action's own sources, with the lock file's dependencies. */
 import { createHash } from 'node:crypto';
-import { cpSync, existsSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, delimiter, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { runNode } from './run-node.mjs';
@@ -11,6 +11,8 @@ const SOURCES = ['package.json', 'package-lock.json', '.npmrc', 'tsconfig.base.j
 const OMITTED = new Set(['node_modules', 'dist', 'course', 'nestjs', 'redlock']);
 /** Where npm is, relative to the directory of `node`: on Unix, on Windows, and in Debian. */
 const NPM_LOCATIONS = ['../lib/node_modules/npm', 'node_modules/npm', '../share/nodejs/npm'];
+/** The files that define the oldest Node.js that `zkl` and `zkl-server` accept. */
+const VERSION_CHECKS = ['packages/cli/src/bin/launch.ts', 'packages/server/src/base/process/nodejs-version.ts'];
 
 /**
  * Builds in a copy, because with `uses: ./` the sources are the job's own checkout. A second use of
@@ -37,6 +39,7 @@ function build(directory) {
       recursive: true,
       filter: (path) => !OMITTED.has(basename(path)),
     });
+  acceptRunnerNode(directory);
 
   console.log('Installing the dependencies of zkl');
   // The job's settings, such as NODE_ENV=production, must not omit the build tools.
@@ -45,6 +48,19 @@ function build(directory) {
   runNode(['--import', 'tsx', 'tools/one-package/build.ts', '--no-types'], directory);
   // While the sources exist, the command runs them instead of the build.
   rmSync(join(directory, 'packages'), { recursive: true, maxRetries: 5 });
+}
+
+/**
+ * GitHub's runner has no Node.js 26, so this build must accept the version in action.yml, on which
+ * tests/action runs it. The copy is edited, because a variable or flag would let any installation
+ * skip the check.
+ *
+ * @param {string} directory
+ */
+function acceptRunnerNode(directory) {
+  const lowered = `const NODE_MAJOR_MIN = ${Number.parseInt(process.versions.node, 10)};`;
+  for (const file of VERSION_CHECKS.map((name) => join(directory, name)))
+    writeFileSync(file, readFileSync(file, 'utf8').replace(/const NODE_MAJOR_MIN = \d+;/, lowered));
 }
 
 /**

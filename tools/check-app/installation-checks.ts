@@ -59,5 +59,5 @@ export async function loadEntries(project: Project, entries: readonly string[]):
 export async function checkThoroughly({ directory }: Project, entries: readonly string[]): Promise<void> {
   await step('every entry point has types in each kind of project', () => checkTypes(directory, entries));
   await step('no dependency needs a newer Node.js', () => checkEngines(directory));
-  await step('the commands reject Node.js 18', () => tryOldNode(directory));
+  await step('the commands reject Node.js 24', () => tryOldNode(directory));
 }

@@ -39,7 +39,7 @@ import {
 } from './installation-checks.js';
 
 const CLIENT = '@zkl/client-sdk';
-const NODE_TYPES = '@types/node@20';
+const NODE_TYPES = '@types/node@26';
 const MANAGERS = Object.keys(ADD_COMMANDS) as Manager[];
 
 const args = process.argv.slice(2);

@@ -13,8 +13,7 @@ export type Manager = keyof typeof ADD_COMMANDS;
 
 /** Installed on demand, so that neither `npm ci` nor a git install waits for them. */
 const TOOLS = {
-  // The last version that runs on Node.js 20.
-  verdaccio: '6.8.0',
+  verdaccio: '6.10.4',
   pnpm: '10',
   yarn: '1',
 };

@@ -3,13 +3,13 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { nodeBinary } from '../test-matrix/node-binary.js';
 
-/** Debian 12 has Node.js 18. Exit code 2 tells a process manager that a restart does not help. */
+/** Exit code 2 tells a process manager that a restart does not help. */
 export function tryOldNode(app: string): void {
-  const node = nodeBinary('18');
+  const node = nodeBinary('24');
   for (const command of ['zkl', 'zkl-server']) {
     const program = programOf(app, command);
     const { status, stderr } = spawnSync(node, [program, '--version'], { encoding: 'utf8', timeout: 60_000 });
-    if (status !== 2 || !/^zkl.* is Node\.js 18\..*too old.*\n$/.test(stderr))
+    if (status !== 2 || !/^zkl.* is Node\.js 24\..*too old: install Node\.js 26 or later\n$/.test(stderr))
       throw new Error(`${command} ended with ${status}, and said: ${stderr}`);
   }
 }

@@ -1,7 +1,7 @@
 /**
  * The `prepare` script. npm and Yarn run it when a user installs this repository by its git URL,
  * and it then builds the package `zkl`. It also runs after `npm ci` in the repository itself, where
- * it does nothing. Imports only Node.js built-in modules.
+ * it does nothing. Imports no package.
  */
 import { spawnSync } from 'node:child_process';
 import { realpathSync } from 'node:fs';
@@ -13,6 +13,7 @@ const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 const project = process.env.npm_config_local_prefix ?? process.env.INIT_CWD ?? root;
 
 if (realpathSync(project) !== realpathSync(root)) {
+  await import('../../packages/dev-tools/src/require-nodejs.mjs');
   const args = ['--import', 'tsx', 'tools/one-package/build.ts'];
   process.exitCode = spawnSync(process.execPath, args, { cwd: root, stdio: 'inherit' }).status ?? 1;
 }

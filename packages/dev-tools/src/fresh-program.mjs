@@ -1,17 +1,13 @@
 /**
  * Bundles a program of this repository into one file, and rebuilds it when a source has changed.
  * Loading and transpiling hundreds of source files would make each start ten times slower. Imports
- * only Node.js built-in modules and esbuild.
+ * no package but esbuild.
  */
 import { mkdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import nodeModule from 'node:module';
 import { dirname, join, relative, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-
-if (Number.parseInt(process.versions.node, 10) < 20) {
-  console.error(`zkl: Node.js ${process.versions.node} is too old: install Node.js 20.19, 22.2 or later`);
-  process.exit(2);
-}
+import './require-nodejs.mjs';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const cache = join(root, 'node_modules', '.cache', 'zkl');

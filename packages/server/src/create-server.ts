@@ -1,5 +1,6 @@
 import { telemetryProblem, type Telemetry } from '@zkl/wire';
 import { ServerError } from './base/errors/server-error.js';
+import { requireNode } from './base/process/require-nodejs.js';
 import { createProcessLogger, silentLogger } from './base/logging/logger.js';
 import { ChildServer } from './embedded/child-server.js';
 import { monitorHost } from './embedded/event-loop-monitor.js';
@@ -46,6 +47,8 @@ export interface CreateServerOptions extends ServerOptionsInput {
  */
 export async function createServer(options: OrHostname<CreateServerOptions>): Promise<ZklServer> {
   checkSetupArguments('createServer(options)', options, arguments[1]);
+  // A child process runs on the same binary, and could fail there before it reports the reason.
+  requireNode({ disk: true, network: true });
   const { logger, telemetry, childProcess, ...input } = options;
   const resolved = resolveOptions({ ...input, console: input.console ?? 'off' });
   const problem = problemOf({ telemetry, childProcess, telemetryModule: resolved.telemetryModule });

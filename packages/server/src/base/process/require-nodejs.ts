@@ -1,4 +1,5 @@
 import { ServerError } from '../errors/server-error.js';
+import { nodeVersionProblem } from './nodejs-version.js';
 
 /** What a server uses outside its own memory. */
 export interface Uses {
@@ -7,12 +8,14 @@ export interface Uses {
 }
 
 /**
- * Refuses runtimes that only imitate Node.js. Under Deno a server acknowledges writes that it
- * cannot read back from its disk, and under Bun its port crashes the process.
+ * Refuses an old Node.js, and runtimes that only imitate Node.js. Under Deno a server acknowledges
+ * writes that it cannot read back from its disk, and under Bun its port crashes the process.
  *
  * @throws ServerError CONFIGURATION
  */
 export function requireNode({ disk, network }: Uses): void {
+  const problem = nodeVersionProblem();
+  if (problem !== undefined) throw new ServerError('CONFIGURATION', problem);
   const { bun, deno } = process.versions;
   const refused = bun !== undefined && (disk || network) ? `Bun ${bun}` : deno !== undefined && disk && `Deno ${deno}`;
   if (refused === false) return;
