@@ -1,4 +1,4 @@
-# The other versions of Node.js, and the installation from git, are tested by weekly.yml.
+# The other package managers, and the installation from git, are tested by weekly.yml.
 name: ci
 
 on:
@@ -27,7 +27,7 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
           cache: npm
       - run: npm ci
       - run: npm run lint
@@ -49,13 +49,10 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        include:
-          - { node: '20', mode: quick+slow }
-          - { node: '24', mode: ci }
+        mode: [quick+slow, ci]
     uses: ./.github/workflows/debian.yml
     with:
       name: ${{ matrix.mode }}
-      node: ${{ matrix.node }}
       command: .ci/install-programs && npx vitest run --mode ${{ matrix.mode }}
 
   other-systems:
@@ -71,7 +68,7 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
           cache: npm
       - run: npm ci
       - run: npx vitest run --mode quick+slow

@@ -8,10 +8,6 @@ on:
         description: The name of the uploaded reports
         type: string
         required: true
-      node:
-        description: The version of Node.js
-        type: string
-        required: true
       command:
         description: The command that runs the tests
         type: string
@@ -40,7 +36,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v6
         with:
-          node-version: ${{ inputs.node }}
+          node-version: 26
       - name: Own the files, as git and user namespaces require
         run: chown -R root:root . "$HOME"
       # With it, .ci/install-programs installs Helm, kubectl, Bun and PowerShell.

@@ -14,5 +14,4 @@ jobs:
     uses: ./.github/workflows/debian.yml
     with:
       name: nightly
-      node: '26'
       command: npm run test:nightly

@@ -15,7 +15,6 @@ jobs:
     uses: ./.github/workflows/debian.yml
     with:
       name: release
-      node: '24'
       command: .ci/run && .ci/run nightly && .ci/run release
 
   # A job of its own, so that nothing that the tests leave behind is published or in the way.
@@ -32,7 +31,7 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
       - name: The tag is the version
         run: test "v$(node -p "require('./packages/protocol/package.json').version")" = "$GITHUB_REF_NAME"
       - run: npm ci
@@ -54,7 +53,7 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
       - run: deploy/pack.sh
       - run: docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
         env:

@@ -1,5 +1,4 @@
-# The release tier, the tests and package managers on each version of Node.js, and each version on
-# Windows and macOS.
+# The release tier, each package manager, and the installation from git on each system.
 name: weekly
 
 on:
@@ -18,26 +17,30 @@ jobs:
     uses: ./.github/workflows/debian.yml
     with:
       name: release
-      node: '26'
       command: npm run test:release
 
-  matrix:
-    strategy:
-      fail-fast: false
-      matrix:
-        node: ['20', '22', '24', '26']
-    uses: ./.github/workflows/debian.yml
-    with:
-      name: node-${{ matrix.node }}
-      node: ${{ matrix.node }}
-      command: .ci/install-programs && npm run test:matrix -- ${{ matrix.node }}
+  package-managers:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          fetch-depth: 0
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
+          cache: npm
+      - run: npm ci
+      - run: npm run build
+      - run: npm run check:app -- npm yarn pnpm
+      - run: npm run check:app -- --git npm yarn
+        if: ${{ !cancelled() }}
 
   other-systems:
     strategy:
       fail-fast: false
       matrix:
         os: [windows-latest, macos-latest]
-        node: [20, 22, 24, 26]
     runs-on: ${{ matrix.os }}
     timeout-minutes: 45
     defaults:
@@ -50,7 +53,7 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-node@v6
         with:
-          node-version: ${{ matrix.node }}
+          node-version: 26
           cache: npm
       - run: npm ci
       - run: npx vitest run --mode quick+slow

@@ -1,12 +1,12 @@
 # Run deploy/pack.sh first to create `dist`. There is no RUN step, so the image builds for any
 # architecture and needs the network only to pull its base image.
-ARG BASE=docker.io/library/node:24-slim
+ARG BASE=docker.io/library/node:26-slim
 FROM ${BASE}
 COPY dist/zkl /opt/zkl
 COPY --chown=10001:10001 dist/data /data
 ENV PATH=/opt/zkl/bin:/usr/local/bin:/usr/bin:/bin
 ENV NODE_ENV=production
-# Node.js 24 would let the young generation grow from 32 to 128 MiB.
+# Node.js would let the young generation grow from 32 to 128 MiB.
 ENV NODE_OPTIONS="--max-semi-space-size=16"
 # Short DNS timeouts: a process cannot exit until its last lookup has finished. Raise them if your
 # DNS is slow.

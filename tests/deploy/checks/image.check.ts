@@ -26,7 +26,7 @@ it('the image builds without a network, and serves as its user on a read-only ro
   const { enter } = await createNetwork(cleanup);
   const storage = ['--storage-driver=vfs', `--root=${folder}/storage`, `--runroot=${folder}/run`];
   const buildah = (...words: string[]) => run([...enter, 'buildah', ...storage, ...words]);
-  // Build a substitute for the base image node:24-slim: Debian with Node.js in /usr/local.
+  // Build a substitute for the base image node:26-slim: Debian with Node.js in /usr/local.
   await unpackDebian(join(folder, 'base'));
   const base = await buildah('from', 'scratch');
   await buildah('add', base, join(folder, 'base'), '/');

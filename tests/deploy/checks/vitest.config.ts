@@ -6,7 +6,7 @@ const conditions = ['@zkl/source'];
  * `npx nx check-deploy tests`: see docs/internals/testing.md.
  *
  * The test replaces the kubelet, storage and DNS, and uses a small Debian instead of
- * `node:24-slim`. It therefore does not check memory limits, real storage, NetworkPolicies or the
+ * `node:26-slim`. It therefore does not check memory limits, real storage, NetworkPolicies or the
  * procedure for a lost node.
  */
 export default defineConfig({
