@@ -8,7 +8,7 @@ import { nameInOne, type Entry } from './entries.js';
 
 /** The client also runs in browsers, and passes through the parsers of its users' bundlers. */
 const CLIENT_TARGET = { target: 'es2022' } as const satisfies BuildOptions;
-/** Node.js 22 cannot parse `using`, and would fail before an embedded server says what to install. */
+/** Node.js 22 cannot parse `using`, and would fail before a server says what to install. */
 const TARGET = { target: 'node26', supported: { using: false } } as const satisfies BuildOptions;
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
