@@ -1,23 +1,33 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
+import { systemClock } from '@zkl/consensus';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Cleanup } from '../../support/cleanup.js';
 import { type Cluster, startCluster } from '../../support/cluster.js';
 import { until } from '../../support/until.js';
-import { numbered, type Site, siteAt } from '../transfer/transfer-site.js';
+import { type Hooks, numbered, type Site, siteAt } from '../transfer/transfer-site.js';
 
 const cleanup = new Cleanup();
 let cluster: Cluster;
 let site: Site;
+/** How far the clock that dates the writes has been put forward. */
+let skippedMs = 0;
 beforeAll(async () => {
-  cluster = await startCluster(cleanup, 3);
+  const clock = { ...systemClock, wallMs: () => Date.now() + skippedMs };
+  cluster = await startCluster(cleanup, 3, { dependencies: { clock } });
   site = await siteAt(cleanup, cluster.endpoints.join());
 });
 afterAll(() => cleanup[Symbol.asyncDispose]());
 
+async function succeed(words: readonly string[], hooks?: Hooks) {
+  const result = await site.run(words, hooks);
+  expect(result.code, result.stderr).toBe(0);
+  return result;
+}
+
 async function lastChange(root: string): Promise<string> {
-  const { lines } = await site.run(['undo', root, '--dry-run', '--json', '--hide-values']);
+  const { lines } = await succeed(['undo', root, '--dry-run', '--json', '--hide-values']);
   return (lines().at(-1)!['lastChanges'] as { at: string }[]).at(-1)!.at;
 }
 
@@ -36,7 +46,7 @@ test('undo works across elections before the mistake, after it, and between two 
   await site.client.deleteRecursive(root);
   await restartLeader();
   const duringCommit = (count: number): unknown => count === 2 && restartLeader();
-  expect((await site.run(['undo', root, '--at', await lastChange(root)], { duringCommit })).code).toBe(0);
+  await succeed(['undo', root, '--at', await lastChange(root)], { duringCommit });
   expect(await site.dump(root)).toEqual(before);
 });
 
@@ -47,17 +57,20 @@ test('undo restores 100,000 znodes from the change history, and later from a bac
     for (let n = from; n < Math.min(from + 1_000, 100_000); n++) transaction.create(`${root}/n${n}`, `value ${n}`);
     await transaction.commit();
   }
-  const exported = (await site.run(['export', root])).stdout;
+  const exported = (await succeed(['export', root])).stdout;
   const from = join(site.directory, 'large.zklb');
-  await site.run(['backup', 'save', from]);
+  await succeed(['backup', 'save', from]);
+  // The deletion evicts all earlier changes. Within a second of the last of them, it might be only
+  // the end of a mistake, and the exit code would be 4.
+  skippedMs += 2_000;
   await site.client.deleteRecursive(root);
   const at = await lastChange(root);
-  expect((await site.run(['undo', root, '--at', at])).code).toBe(0);
-  expect((await site.run(['export', root])).stdout).toBe(exported);
+  await succeed(['undo', root, '--at', at]);
+  expect((await succeed(['export', root])).stdout).toBe(exported);
   await site.client.deleteRecursive(root);
   expect((await site.run(['undo', root, '--at', at])).stderr).toContain('HISTORY_GONE');
-  expect((await site.run(['undo', root, '--at', new Date().toISOString(), '--from', from])).code).toBe(0);
-  expect((await site.run(['export', root])).stdout).toBe(exported);
+  await succeed(['undo', root, '--at', new Date().toISOString(), '--from', from]);
+  expect((await succeed(['export', root])).stdout).toBe(exported);
 });
 
 /** The pseudo-terminal comes from util-linux's `script`; that of BSD has no `--version`. */
