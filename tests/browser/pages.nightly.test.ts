@@ -91,7 +91,7 @@ describe.skipIf(chromiumPath === undefined)(`the client in a page of Chromium${m
       for (let value = 1; value <= 5; value += 1) last = (await client.set('/watched', String(value))).zxid;
       const values: string[] = [];
       for await (const event of watch) {
-        if (event.type === 'set') values.push(new TextDecoder().decode(event.data));
+        if (event.type === 'set') values.push(new TextDecoder().decode(event.data!));
         if (values.length === 5) break;
       }
       await mirror.reached(last);

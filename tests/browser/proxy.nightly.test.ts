@@ -19,7 +19,7 @@ it.skipIf(isMissing)(`a page behind nginx reads, writes and watches${missing}`, 
     await watch.ready();
     await client.create('/proxied', 'one');
     for await (const event of watch) {
-      if (event.type === 'created') return new TextDecoder().decode(event.data);
+      if (event.type === 'created') return new TextDecoder().decode(event.data!);
     }
     return undefined;
   });

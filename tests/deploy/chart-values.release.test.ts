@@ -104,7 +104,7 @@ describe.skipIf(!hasHelm())("the chart's optional values (needs helm)", () => {
     for (const one of objects) {
       const [pod] = podsOf([one]);
       if (pod === undefined) continue;
-      const { spec } = one.kind === 'CronJob' ? one.spec!.jobTemplate : (one as { spec: object });
+      const { spec } = one.kind === 'CronJob' ? one.spec.jobTemplate : (one as { spec: object });
       expect(spec).toMatchObject({ template: { metadata: mesh } });
       expect(pod.imagePullSecrets).toEqual([{ name: 'a' }, { name: 'b' }, { name: 'c' }]);
       const rclone = [...pod.containers, ...(pod.initContainers ?? [])].find(({ name }) => name === 'rclone');

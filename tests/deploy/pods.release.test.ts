@@ -154,7 +154,7 @@ describe.skipIf(!succeeds('command -v kubectl') || !canRunPods())('pods (need ku
   });
 
   it('the backup CronJob saves a backup, and keeps the newest seven', async () => {
-    const job = find(objects, 'CronJob')!.spec!.jobTemplate.spec!.template.spec!;
+    const job = find(objects, 'CronJob')!.spec.jobTemplate.spec!.template.spec!;
     const volume = pods.folderOf(namespace, 'coord-backups');
     const backups = () => readdirSync(volume).filter((name) => name.endsWith('.zklb'));
     await outputOf(await pods.start(namespace, job));

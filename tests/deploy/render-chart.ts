@@ -21,7 +21,7 @@ export async function render(values: object = {}, release = 'zkl'): Promise<Mani
 
 export function podsOf(objects: readonly Manifest[]): IPodSpec[] {
   return objects.flatMap((one) => {
-    if (one.kind === 'CronJob') return one.spec!.jobTemplate.spec!.template.spec!;
+    if (one.kind === 'CronJob') return one.spec.jobTemplate.spec!.template.spec!;
     const hasPods = one.kind === 'Job' || one.kind === 'StatefulSet' || one.kind === 'Deployment';
     return hasPods ? one.spec!.template.spec! : [];
   });

@@ -36,7 +36,7 @@ export const OFFLINE_ENVIRONMENT = {
 
 const express: Framework = {
   name: 'Express under PM2',
-  dependencies: { ...TYPESCRIPT, '@types/express': '5.0.6', express: '5.3.0', pm2: '7.0.4' },
+  dependencies: { ...TYPESCRIPT, '@types/express': '5.0.6', express: '5.3.0', pm2: '7.1.5' },
   job: 'report',
   files: (version) =>
     compiledProject('module', guideFiles(['server.ts', 'shut-down.ts', 'ecosystem.config.cjs'], version)),
@@ -86,7 +86,7 @@ const vite: Framework = {
 const NEXT = '../node_modules/next/dist/bin/next';
 const next: Framework = {
   name: 'Next.js',
-  dependencies: { ...TYPESCRIPT, '@types/react': '19.3.4', next: '16.5.3', react: '19.3.1', 'react-dom': '19.3.1' },
+  dependencies: { ...TYPESCRIPT, '@types/react': '19.3.5', next: '16.5.3', react: '19.3.1', 'react-dom': '19.3.1' },
   job: 'report',
   files: (version) =>
     bundledProject({
@@ -120,9 +120,9 @@ const nest: Framework = {
   name: 'NestJS',
   dependencies: {
     ...TYPESCRIPT,
-    '@nestjs/common': '12.6.0',
-    '@nestjs/core': '12.6.0',
-    '@nestjs/platform-express': '12.6.3',
+    '@nestjs/common': '12.9.0',
+    '@nestjs/core': '12.9.0',
+    '@nestjs/platform-express': '12.9.0',
     'reflect-metadata': '0.2.2',
     rxjs: '7.8.2',
   },

@@ -33,7 +33,7 @@ test('a call that is cancelled in the first packet of its connection does not cr
         const reset = frame(RST_STREAM, 0, 1, Buffer.from([0, 0, 0, code]));
         socket.write(Buffer.concat([OPENING, headers, reset, frame(PING, 0, 0, PING_DATA)]));
         let received = Buffer.alloc(0);
-        socket.on('data', (chunk) => (received = Buffer.concat([received, chunk])));
+        socket.on('data', (chunk: Buffer) => (received = Buffer.concat([received, chunk])));
         while (!received.includes(PING_DATA)) await once(socket, 'data');
         socket.destroy();
       }

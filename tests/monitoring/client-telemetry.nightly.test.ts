@@ -1,5 +1,5 @@
-import { SpanKind, SpanStatusCode, trace } from '@opentelemetry/api';
-import { NodeTracerProvider } from '@opentelemetry/sdk-trace-node';
+import { context, SpanKind, SpanStatusCode, trace } from '@opentelemetry/api';
+import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks';
 import { createClient, schedule, Schedules, type TelemetryOptions } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { withLock } from '@zkl/client-sdk/recipes/with-lock';
@@ -11,7 +11,7 @@ import { until } from '../support/until.js';
 import { METHODS, recordedTelemetry, throwingAt } from './support.js';
 
 // Registers the context manager, through which a tracer finds the active span.
-new NodeTracerProvider().register();
+context.setGlobalContextManager(new AsyncLocalStorageContextManager());
 
 const cleanup = new Cleanup();
 let endpoints: string[];

@@ -1,5 +1,5 @@
 import { MeterProvider, MetricReader, type DataPoint, type Histogram } from '@opentelemetry/sdk-metrics';
-import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-node';
+import { InMemorySpanExporter, SimpleSpanProcessor, TracerProvider } from '@opentelemetry/sdk-trace';
 
 class AskedReader extends MetricReader {
   protected async onShutdown(): Promise<void> {}
@@ -9,7 +9,7 @@ class AskedReader extends MetricReader {
 /** Creates a real OpenTelemetry tracer and meter that record into memory. */
 export function recordedTelemetry() {
   const exporter = new InMemorySpanExporter();
-  const tracer = new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }).getTracer('zkl');
+  const tracer = new TracerProvider({ spanProcessors: [new SimpleSpanProcessor({ exporter })] }).getTracer('zkl');
   const reader = new AskedReader();
   const meter = new MeterProvider({ readers: [reader] }).getMeter('zkl');
   const metrics = async () => {

@@ -182,7 +182,7 @@ test(
     const client = cluster.client(...cluster.ids);
     let seen = 0;
     for await (const { name, data } of client.children('/rooms', { withData: true })) {
-      const ids = (JSON.parse(new TextDecoder().decode(data)) as Message[]).map(({ id }) => id);
+      const ids = (JSON.parse(new TextDecoder().decode(data!)) as Message[]).map(({ id }) => id);
       if (new Set(ids).size < ids.length) load.problems.push(`room ${name} has a message twice`);
       for (const { id, position } of load.acknowledged[Number(name)]!)
         if (ids[position - 1] !== id) load.problems.push(`room ${name} has lost the message ${id}`);

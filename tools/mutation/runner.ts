@@ -7,8 +7,8 @@ import { readFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { getFn, startTests, type File, type Test } from '@vitest/runner';
-import { TestRunner } from 'vitest';
+import { TestRunner, type RunnerTestCase as Test } from 'vitest';
+import { startTests } from 'vitest/internal/browser';
 import type { Job, Report, Request } from './worker-messages.js';
 
 /**
@@ -17,13 +17,6 @@ import type { Job, Report, Request } from './worker-messages.js';
  */
 const READS_MAX = 1_000_000;
 const CONTROL_READS_MAX = READS_MAX / 4;
-
-const escapeRegExp = (text: string): string => text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&');
-
-/** The name that Vitest matches patterns against. */
-function nameOf({ name, suite }: Pick<Test, 'name' | 'suite'>): string {
-  return suite === undefined ? name : `${nameOf(suite)} ${name}`;
-}
 
 // eslint-disable-next-line import/no-default-export -- Vitest loads a runner by its default export.
 export default class MutationRunner extends TestRunner {
@@ -75,8 +68,8 @@ export default class MutationRunner extends TestRunner {
     const filepath = join(this.config.root, job.file);
     // Vitest's main process would read these.
     const fileTags = readFileSync(filepath, 'utf8').match(/(?<=^\/\/ @module-tag )\S+/gm) ?? [];
-    const filter = job.tests && { testNamePattern: new RegExp(`^ ?(?:${job.tests.map(escapeRegExp).join('|')})$`) };
-    const files: File[] = await startTests([{ filepath, fileTags, ...filter }], this);
+    const filter = job.tests && { testNames: [...job.tests] };
+    const files = await startTests([{ filepath, fileTags, ...filter }], this);
     this.#mutant = undefined;
     if (files[0]?.result?.state === 'fail') this.#fail();
     this.#report({ kind: 'done' });
@@ -98,13 +91,13 @@ export default class MutationRunner extends TestRunner {
     await super.onBeforeRunTask(test);
     if (test.mode !== 'run') return;
     this.#running.set(test, { step: this.#step });
-    this.#report({ kind: 'started', test: nameOf(test) });
+    this.#report({ kind: 'started', test: test.fullTestName });
   }
 
   runTask(test: Test): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#running.get(test)!.abort = reject;
-      Promise.resolve(getFn(test)()).then(resolve, reject);
+      Promise.resolve(TestRunner.getTestFn(test)()).then(resolve, reject);
     });
   }
 
@@ -114,9 +107,9 @@ export default class MutationRunner extends TestRunner {
     this.#running.delete(test);
     this.#reads = 0;
     this.#step++;
-    if (test.result?.state === 'fail') return this.#fail(nameOf(test));
+    if (test.result?.state === 'fail') return this.#fail(test.fullTestName);
     const mutants = this.#job?.tests ? [] : this.#readAt.flatMap((readAt, id) => (readAt >= step ? [id] : []));
-    this.#report({ kind: 'passed', test: nameOf(test), mutants });
+    this.#report({ kind: 'passed', test: test.fullTestName, mutants });
   }
 
   #fail(test?: string): void {

@@ -1,5 +1,5 @@
 import { firstSeed } from '@zkl/dev-tools/seeds';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { chooseFirstSeed, type TestRun } from './first-seed.js';
 
@@ -21,6 +21,7 @@ test.each(['', '0', '1e3', '4294967296'])('FIRST_SEED=%s is refused', (FIRST_SEE
   expect(() => seedOf({ env: { FIRST_SEED } })).toThrow('must be an integer');
 });
 
-test('fast-check starts at the first seed', () => {
-  expect(fc.check(fc.property(fc.nat(), () => true)).seed).toBe(firstSeed());
+test('fast-check starts at the first seed', async () => {
+  const failing = fc.property(fc.nat(), () => false);
+  await expect(fc.assert(failing)).rejects.toThrow(`seed: ${firstSeed()},`);
 });

@@ -1,5 +1,5 @@
 /** Gives fast-check the run's first seed. By default it would take a new one for each property. */
 import { firstSeed } from '@zkl/dev-tools/seeds';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 fc.configureGlobal({ seed: firstSeed() });

@@ -52,7 +52,7 @@ function isDeclared(name: string, path: string, owner: Workspace, root: Workspac
   const isSource = folder.startsWith('packages/') && path.startsWith(`${folder}/src/`) && !isHelper;
   if (name === '@zkl/dev-tools' && !isSource) return true;
   // `tests` declares them for all workspaces, so that an installation from git leaves them out.
-  if (['vitest', '@vitest/runner'].includes(name) && !isSource) return true;
+  if (name === 'vitest' && !isSource) return true;
   const declared = isSource
     ? [manifest.dependencies, manifest.peerDependencies, manifest.private ? manifest.devDependencies : undefined]
     : [manifest.dependencies, manifest.peerDependencies, manifest.devDependencies, root?.manifest.devDependencies];

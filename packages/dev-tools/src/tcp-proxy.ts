@@ -121,7 +121,7 @@ export class TcpProxy implements AsyncDisposable {
       client.on('data', (chunk: Buffer) => captured.fromClient.push(chunk));
       server.on('data', (chunk: Buffer) => captured.fromServer.push(chunk));
     }
-    client.on('data', (chunk) => {
+    client.on('data', (chunk: Buffer) => {
       if (this.muteAfter !== undefined && chunk.includes(this.muteAfter)) this.muted = true;
       if (!this.#silent.has(client)) server.write(this.onBytes(chunk));
     });

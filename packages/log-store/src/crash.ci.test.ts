@@ -2,7 +2,7 @@ import { BlockMaker, pattern } from '@zkl/consensus/testing';
 import { compareZxid, endOf, sameZxid, ZXID_ZERO, type LogWrite, type Zxid } from '@zkl/consensus';
 import { sample } from '@zkl/dev-tools/sample';
 import { firstSeed, seedRange } from '@zkl/dev-tools/seeds';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { MemoryDisk } from './disk/memory-disk.js';
 import { check, type Step, trace } from './testing/test-crash.js';
@@ -111,7 +111,7 @@ describe('a crash', () => {
       maxLength: 12,
     });
     await fc.assert(
-      fc.asyncProperty(steps, fc.integer(), async (dice, seed) => {
+      fc.property(steps, fc.integer(), async (dice, seed) => {
         for (const point of await trace(stepsFrom(dice))) {
           point.device.crash(seeded(seed));
           await check(point.device, point, 'random steps');

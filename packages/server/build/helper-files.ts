@@ -10,7 +10,7 @@ import type { Plugin } from 'esbuild';
 export const CHILD = { name: 'bin/zkl-server-child', source: 'src/bin/launch-child.ts' } as const;
 
 /** The dependencies that are CommonJS and require built-in modules. */
-const COMMONJS = ['pino', 'prom-client', 'yaml'];
+const COMMONJS = ['pino', '@prometheus-io/client', 'yaml'];
 const PLACEHOLDER = 'zkl:child-program';
 
 const PRELOAD = `// In esbuild's ESM output, CommonJS packages can require built-in modules only through a global

@@ -1,6 +1,6 @@
 import { sample } from '@zkl/dev-tools/sample';
 import { firstSeed } from '@zkl/dev-tools/seeds';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   LEVEL_OF_ZOOKEEPER,
@@ -584,7 +584,7 @@ function sorted(changes: readonly ModelChange[]): unknown[] {
 describe('the state machine compared with a reference model', () => {
   it('gives the same results, the same changes and the same state, for any sequence of blocks, however they are split', async () => {
     await fc.assert(
-      fc.asyncProperty(levelArbitrary, blocks, async (level, sequence) => {
+      fc.property(levelArbitrary, blocks, async (level, sequence) => {
         const limits = limitsAt(level);
         const history = new ChangeHistory({ changesMax: 5_000, bytesMax: 1 << 20 });
         const machine = new ZnodeStateMachine({ limits, history, slabBytes: TINY_SLAB_BYTES });
@@ -676,7 +676,7 @@ const plannedBlocks = fc.array(fc.array(writeArbitrary, { minLength: 1, maxLengt
 describe('a snapshot', () => {
   it('a snapshot holds the state at its start, whatever is applied between its steps', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         plannedBlocks,
         plannedBlocks,
         fc.integer({ min: 1, max: 5 }),

@@ -1,5 +1,5 @@
 import { asCaller, encodeCommand, LEVEL_OF_CALLERS } from '@zkl/wire';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 import { ChangeHistory } from './history/change-history.js';
 import { OrderingBarriers } from './ordering-barriers.js';
@@ -54,13 +54,13 @@ it('an ordering barrier matches a write with a caller, and does not run once it 
   expect([kept.mock.calls.length, removed.mock.calls.length]).toEqual([1, 0]);
 });
 
-it('ordering barriers change neither results nor the digest, even in a malformed block', { tags: 'slow' }, () => {
+it('ordering barriers change neither results nor the digest, even in a malformed block', { tags: 'slow' }, async () => {
   const id = fc.tuple(fc.constantFrom('a', 'b'), fc.integer({ min: 1, max: 3 }));
   const anyWrite = fc.oneof(
     { weight: 5, arbitrary: id.map((one) => write(...one)) },
     { weight: 1, arbitrary: fc.uint8Array({ maxLength: 3 }) },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(anyWrite, { minLength: 1, maxLength: 10 }),
       fc.array(id),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import { PAGE_CHILDREN_MAX } from './limits.js';
 import { Rows } from './store/rows.js';
@@ -58,7 +58,7 @@ describe('get and exists', () => {
 });
 
 describe('children', () => {
-  it('listed children are sorted by the UTF-8 bytes of their names', () => {
+  it('listed children are sorted by the UTF-8 bytes of their names', async () => {
     const names = fc.uniqueArray(
       fc.string({
         unit: fc.constantFrom('a', 'b', 'z', 'é', '中', '\uffef', ' ', '~', '\uf900'),
@@ -67,7 +67,7 @@ describe('children', () => {
       }),
       { maxLength: 40 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(names, fc.integer({ min: 1, max: 7 }), (list, limit) => {
         const feeder = new Feeder();
         for (const name of list) feeder.create(`/${name}`);

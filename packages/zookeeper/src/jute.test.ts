@@ -1,5 +1,5 @@
 import { CODE_POINT } from '@zkl/dev-tools/code-point';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { JuteError, JuteReader, JuteWriter } from './jute.js';
 
@@ -19,10 +19,10 @@ describe('Jute', () => {
     expect(out.take().toString('hex')).toBe(fields.join(''));
   });
 
-  it('reads what it wrote, and fails with its own error on every shorter input', { tags: 'slow' }, () => {
+  it('reads what it wrote, and fails with its own error on every shorter input', { tags: 'slow' }, async () => {
     const bytes = fc.option(fc.uint8Array({ maxLength: 700, size: 'max' }).map((array) => Buffer.from(array)));
     const read = (r: JuteReader) => [r.int(), r.long(), r.vector(() => r.text()), r.buffer(), r.stat()];
-    fc.assert(
+    await fc.assert(
       fc.property(fc.tuple(int, long, fc.array(text), bytes, stat), fc.nat(), (values, cut) => {
         const [a, b, c, d, e] = values;
         const encoded = new JuteWriter().int(a).long(b).texts(c).buffer(d).stat(e).take();

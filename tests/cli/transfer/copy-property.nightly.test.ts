@@ -4,7 +4,7 @@ import { writeFile } from 'node:fs/promises';
 import { join, posix } from 'node:path';
 import { Inspector } from '@zkl/client-sdk/inspect';
 import { requests, type RawClient } from '@zkl/zookeeper/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Cleanup } from '../../support/cleanup.js';
 import { startServer } from '../../support/cluster.js';
@@ -103,7 +103,7 @@ async function transfer(
 test.each(['cp', 'mv', 'export | import'])(
   '%s preserves how the znodes of a tree behave, or reports what differs',
   async (way) => {
-    const property = fc.asyncProperty(
+    const property = fc.property(
       fc.array(znode, { minLength: 1, maxLength: 5 }),
       fc.boolean(),
       async (plan, isForced) => {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { Inspector } from '@zkl/client-sdk/inspect';
 import { requests } from '@zkl/zookeeper/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fileWith, startGuarded, tokenOf } from '../../auth/support.js';
 import { Cleanup } from '../../support/cleanup.js';
@@ -56,7 +56,7 @@ const randomTree = fc
 
 test('`export` and `import` reproduce random trees, even over another tree with --prune', async () => {
   await fc.assert(
-    fc.asyncProperty(randomTree, fc.option(randomTree), async (contents, other) => {
+    fc.property(randomTree, fc.option(randomTree), async (contents, other) => {
       const [from, to] = [await site.tree(contents), other ? await site.tree(other) : site.newPath()];
       const { stdout } = await site.run(['export', from]);
       expect(JSON.parse(stdout)).toHaveProperty('znodes.length', Object.keys(contents).length);
@@ -70,7 +70,7 @@ test('`export` and `import` reproduce random trees, even over another tree with 
 
 test('apply makes a random tree equal to a random directory, and a second apply writes nothing', async () => {
   await fc.assert(
-    fc.asyncProperty(randomTree, randomTree, async (contents, other) => {
+    fc.property(randomTree, randomTree, async (contents, other) => {
       const paths = Object.keys(contents);
       const isParent = (path: string): boolean => path === '.' || paths.some((each) => each.startsWith(`${path}/`));
       const files = Object.entries(contents).map(([path, data]) => [

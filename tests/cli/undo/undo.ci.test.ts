@@ -2,7 +2,7 @@ import { copyFile, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DoubleBarrier, enqueue, fencedSet, Lock, Queue, runOnce } from '@zkl/client-sdk';
 import { requests } from '@zkl/zookeeper/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { splitWords } from '../../../packages/cli/src/input/split-words.js';
 import { Cleanup } from '../../support/cleanup.js';
@@ -71,26 +71,22 @@ describe('the data of an application', () => {
     const path = fc.array(fc.constantFrom('a', 'b', 'a-b'), { minLength: 1, maxLength: 3 });
     const write = fc.tuple(path, fc.constantFrom('delete', null, '', 'x', 'y'));
     await fc.assert(
-      fc.asyncProperty(
-        fc.array(write, { minLength: 1, size: 'medium', maxLength: 15 }),
-        fc.nat(),
-        async (writes, pick) => {
-          const root = await site.tree({});
-          const states: { at: string; tree: object }[] = [];
-          for (const [names, data] of writes) {
-            states.push({ at: await now(), tree: await site.dump(root) });
-            const target = [root, ...names].join('/');
-            if (data !== 'delete') await site.client.put(target, data);
-            else if (await site.client.exists(target)) await site.client.deleteRecursive(target);
-          }
-          const { at, tree } = states[pick % states.length]!;
-          const { code, stderr } = await site.run(['undo', root, '--at', at]);
-          expect(code).toBe(0);
-          const after = await site.dump(root);
-          if (stderr.includes('whose sequence counter')) expect(after).toMatchObject(tree);
-          else expect(after).toEqual(tree);
-        },
-      ),
+      fc.property(fc.array(write, { minLength: 1, size: 'medium', maxLength: 15 }), fc.nat(), async (writes, pick) => {
+        const root = await site.tree({});
+        const states: { at: string; tree: object }[] = [];
+        for (const [names, data] of writes) {
+          states.push({ at: await now(), tree: await site.dump(root) });
+          const target = [root, ...names].join('/');
+          if (data !== 'delete') await site.client.put(target, data);
+          else if (await site.client.exists(target)) await site.client.deleteRecursive(target);
+        }
+        const { at, tree } = states[pick % states.length]!;
+        const { code, stderr } = await site.run(['undo', root, '--at', at]);
+        expect(code).toBe(0);
+        const after = await site.dump(root);
+        if (stderr.includes('whose sequence counter')) expect(after).toMatchObject(tree);
+        else expect(after).toEqual(tree);
+      }),
       { numRuns: 25 },
     );
   });

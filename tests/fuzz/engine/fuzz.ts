@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { getHeapStatistics } from 'node:v8';
 import type { Coverage } from './coverage.js';
 import { mutate, shorten } from './mutate.js';
@@ -51,7 +51,7 @@ export async function fuzz(target: FuzzTarget, options: FuzzOptions): Promise<Fu
   const random = new Random(options.seed ^ hashOf(target.name));
   const bytesMax = target.inputBytesMax ?? 65_536;
   const numRuns = Math.max(1, Math.min(SEEDS, Math.floor(options.runs * VALID_SHARE)));
-  const valid = fc.sample(target.valid, { seed: options.seed, numRuns });
+  const valid = await fc.sample(target.valid, { seed: options.seed, numRuns });
   const corpus = [...valid, ...(options.corpus ?? [])];
   const outcomes = new Map<string, number>();
   let batch = new Map<Uint8Array, string>();

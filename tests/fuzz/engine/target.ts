@@ -1,4 +1,4 @@
-import type fc from 'fast-check';
+import type * as fc from 'fast-check';
 
 /**
  * A decoder, or a chain of decoders, that untrusted bytes can reach.

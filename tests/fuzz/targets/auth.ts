@@ -9,7 +9,7 @@ import {
   type Command,
   type TransactionOperation,
 } from '@zkl/wire';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { explain } from '../../../packages/server/src/security/auth/explain-policy.js';
 import { identify } from '../../../packages/server/src/security/auth/identify-caller.js';
 import { parseKeySet } from '../../../packages/server/src/security/auth/key-set.js';

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { ServerError } from '@zkl/server';
 import { BackupError } from '@zkl/server/backup';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { decodeBackup } from '../../../packages/server/src/backup/backup-file.js';
 import { FRAME, FrameWriter } from '../../../packages/server/src/backup/frames.js';
 import { beginLog } from '../../../packages/server/src/backup/headers.js';

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { create, toBinary } from '@bufbuild/protobuf';
 import { AttachResponseSchema, ErrorDetailSchema, Outcome } from '@zkl/protocol';
 import { appendReply, ByteWriter, FrameCutter } from '@zkl/wire';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { MalformedReply } from '../../../packages/client-sdk/src/engine/cluster/unary-request.js';
 import type { StreamingChannel, StreamListener } from '../../../packages/client-sdk/src/transport/channel/channel.js';
 import { parseErrorBody } from '../../../packages/client-sdk/src/transport/channel/connect-protocol.js';
@@ -241,7 +241,7 @@ const data: FuzzTarget = {
     'packages/client-sdk/src/client/typed-znode/json-rewrite.ts',
   ],
   valid: fc.oneof(
-    fc.json().map(bytesOfText),
+    fc.json({ depthSize: 'large' }).map(bytesOfText),
     fc.constant(bytesOfText('{"__proto__":{"polluted":true},"constructor":{"prototype":{}}}')),
   ),
   run: async (input) => {

@@ -11,7 +11,7 @@ import {
   FRAME_PING,
   FrameCutter,
 } from '@zkl/wire';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { must, type FuzzTarget } from '../engine/target.js';
 import {
   ANSWER_MS,

@@ -16,7 +16,7 @@ import {
 } from '@zkl/protocol';
 import { createServer, type LogFields, type Logger, type ZklServer } from '@zkl/server';
 import { CLASS_READ } from '@zkl/wire';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { PEER_MAGIC } from '../../../packages/server/src/peer/frames/peer-magic.js';
 import { must, type FuzzTarget } from '../engine/target.js';
 

@@ -1,5 +1,5 @@
 import { ZklError } from '@zkl/client-sdk';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { withEnvironment } from '../../../packages/client-sdk/src/environment.js';
 import { bytesOfText, codeOf, must, textOf, type FuzzTarget } from '../engine/target.js';
 

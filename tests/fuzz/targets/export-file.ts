@@ -1,5 +1,5 @@
 import { Readable } from 'node:stream';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { CommandError } from '../../../packages/cli/src/output/explain-error.js';
 import { readExport } from '../../../packages/cli/src/transfer/read-export.js';
 import { exportText } from '../../../packages/cli/src/transfer/write-export.js';

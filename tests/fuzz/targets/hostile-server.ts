@@ -1,4 +1,4 @@
-import { createServer } from 'node:http2';
+import { createServer, type IncomingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
 import { createServer as createTcp, type AddressInfo, type Server, type Socket } from 'node:net';
 import { create, toBinary } from '@bufbuild/protobuf';
 import {
@@ -13,7 +13,7 @@ import {
 } from '@zkl/protocol';
 import { createClient, isZklError, type Client } from '@zkl/client-sdk';
 import { CALL_GREETING, encodeCallEnd, encodePing, encodeSelect, FRAME_PING } from '@zkl/wire';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { must, type FuzzTarget } from '../engine/target.js';
 
 const TIMEOUT_MS = 200;
@@ -59,7 +59,7 @@ function http2Server(hostile: HostileServer): Server {
   const server = createServer();
   server.on('session', (session) => session.on('error', () => undefined));
   server.on('sessionError', () => undefined);
-  server.on('stream', (stream, headers) => {
+  server.on('stream', (stream: ServerHttp2Stream, headers: IncomingHttpHeaders) => {
     stream.on('error', () => undefined);
     const isStream = headers['content-type'] === 'application/grpc+proto';
     stream.respond({ ':status': 200, 'content-type': isStream ? 'application/grpc+proto' : 'application/proto' });

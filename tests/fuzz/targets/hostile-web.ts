@@ -9,7 +9,7 @@ import {
   SessionService,
   ZnodeService,
 } from '@zkl/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Channel } from '../../../packages/client-sdk/src/transport/channel/channel.js';
 import { openFetchChannel } from '../../../packages/client-sdk/src/transport/fetch/fetch-channel.js';
 import { must, type FuzzTarget } from '../engine/target.js';

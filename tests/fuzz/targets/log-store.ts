@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { crc32 } from 'node:zlib';
 import { BlockMaker, comparableBlock, type ComparableBlock } from '@zkl/consensus/testing';
 import { decodeRecord, encodeRecord, inspectFolder, LogStoreError, MemoryDisk } from '@zkl/log-store';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   DAMAGE_FILE,
   HARD_STATE_FILE,

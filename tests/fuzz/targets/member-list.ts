@@ -6,7 +6,7 @@ import {
   splitSnapshot,
 } from '@zkl/consensus';
 import { sampleMemberList } from '@zkl/consensus/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { zxid } from '../../../packages/wire/src/testing/arbitraries.js';
 import { codeOf, must, type FuzzTarget } from '../engine/target.js';
 

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { crc32 } from 'node:zlib';
 import { LogStoreError } from '@zkl/log-store';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   comparable,
   sampleMembershipMessages,

@@ -1,5 +1,5 @@
 import { isZklError } from '@zkl/client-sdk';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parseRecord } from '../../../packages/client-sdk/src/recipes/schedule/record/job-record.js';
 import type { JobZnodes } from '../../../packages/client-sdk/src/recipes/schedule/record/job-znodes.js';
 import { jobStatusOf } from '../../../packages/client-sdk/src/recipes/schedule/admin/job-status.js';

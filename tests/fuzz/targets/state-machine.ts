@@ -9,7 +9,7 @@ import {
   type Result,
 } from '@zkl/wire';
 import { LEVEL_OF_KEPT_QUOTAS, withQuotaMark } from '@zkl/wire/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { isDeepStrictEqual } from 'node:util';
 import { endOfWrite } from '../../../packages/state-machine/src/committed-block.js';
 import { WordHasher } from '../../../packages/state-machine/src/store/hash.js';

@@ -1,5 +1,5 @@
 import { isSpanContextValid } from '@opentelemetry/api';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parseTraceparent } from '../../../packages/server/src/api/tracing/traceparent.js';
 import { bytesOfText, must, textOf, type FuzzTarget } from '../engine/target.js';
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { isZklError, ZklError } from '@zkl/client-sdk';
 import { isValidPath } from '@zkl/wire';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { CLUSTER_FILE, readClusterFile } from '../../../packages/cli/src/local-cluster/state/cluster-file.js';
 import { ClusterError } from '../../../packages/cli/src/local-cluster/errors.js';
 import { parseLinuxStat } from '../../../packages/cli/src/local-cluster/process/process-identity.js';

@@ -3,7 +3,7 @@ import type { Socket } from 'node:net';
 import { PassThrough } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { pemBlocks, pemText } from '@zkl/wire';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { certificateInfoOf } from '../../../packages/server/src/security/certificates/certificate-info.js';
 import { signCertificate } from '../../../packages/server/src/security/certificates/sign-certificate.js';
 import { whenFirstRecord } from '../../../packages/server/src/security/tls/await-client-hello.js';

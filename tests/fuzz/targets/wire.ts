@@ -44,7 +44,7 @@ import {
   type StreamOperation,
 } from '@zkl/wire';
 import { withQuotaMark } from '@zkl/wire/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { isIP } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
 import {

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { ZnodeStateMachine } from '@zkl/state-machine';
 import { ImportError } from '@zkl/zookeeper';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { adler32 } from '../../../packages/zookeeper/src/import/adler32.js';
 import type { DataFile } from '../../../packages/zookeeper/src/import/data-files.js';
 import { memoryFile, zxid } from '../../../packages/zookeeper/src/testing/test-snapshots-and-logs.js';

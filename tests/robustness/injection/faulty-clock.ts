@@ -32,10 +32,10 @@ export class FaultyClock {
     // Scale timer delays too, so that timers fire earlier on a fast clock.
     const scaled = (real: typeof setTimeout) =>
       Object.assign(
-        (callback: () => void, delayMs?: number, ...args: []) =>
+        (callback: (...args: unknown[]) => void, delayMs?: number, ...args: unknown[]) =>
           real(callback, delayMs === undefined ? undefined : delayMs / this.#rate, ...args),
         { __promisify__: real.__promisify__ },
-      );
+      ) as typeof setTimeout;
     globalThis.setTimeout = scaled(setTimeout);
     globalThis.setInterval = scaled(setInterval as unknown as typeof setTimeout);
   }

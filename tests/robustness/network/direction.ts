@@ -33,7 +33,7 @@ export class Direction {
     this.#from = from;
     this.#to = to;
     this.#path = path;
-    from.on('data', (bytes) => {
+    from.on('data', (bytes: Buffer) => {
       for (let at = 0; at < bytes.length; at += path.partBytes) this.#hold(bytes.subarray(at, at + path.partBytes));
     });
     from.on('end', () => this.#hold(undefined));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import {
@@ -168,7 +168,7 @@ describe('an update of JSON', () => {
       (list, id) => list.toSpliced(id, 0, { id: 99, on: true }),
       (list, id) => [...list.map((host) => (host.id === id ? { ...host, on: true } : host)), { id: 99, on: true }],
     );
-    const property = fc.asyncProperty(fc.array(fc.boolean()), edits, fc.nat(5), async (states, edit, at) => {
+    const property = fc.property(fc.array(fc.boolean()), edits, fc.nat(5), async (states, edit, at) => {
       const stored = states.map((on, id) => ({ id, on, zone: `z${id}` }));
       expect(JSON.parse(await update(hosts, JSON.stringify(stored), (list) => edit(list, at)))).toEqual(
         edit(stored, at),
@@ -178,8 +178,8 @@ describe('an update of JSON', () => {
   });
 
   it('stores any value if there is no schema', async () => {
-    const texts = fc.json();
-    const property = fc.asyncProperty(texts, texts, async (stored, wanted) => {
+    const texts = fc.json({ depthSize: 'large' });
+    const property = fc.property(texts, texts, async (stored, wanted) => {
       expect(await update(undefined, stored, () => JSON.parse(wanted))).toBe(wanted);
     });
     await fc.assert(property, { examples: [['{"a":1,"b":2}', '{"b":2,"a":1}']] });

@@ -1,5 +1,5 @@
 /** Generates a schema, the data that are stored for it, and one write. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { z } from 'zod';
 
 export type Fields = Record<string, unknown>;
@@ -95,8 +95,8 @@ const scenes = fc.record({
 export type Scene = typeof scenes extends fc.Arbitrary<infer T> ? T : never;
 
 /** The same scenes for the same seed and count, and a larger count only adds scenes. */
-export const generateScenes = (seed: number, count: number): Scene[] =>
-  fc.sample(scenes, { seed, numRuns: count, unbiased: true });
+export const generateScenes = (seed: number, count: number): Promise<Scene[]> =>
+  fc.sample<Scene>(scenes, { seed, numRuns: count, plugins: [fc.unbiased()] });
 
 /** The schema, data and edits that a scene describes. */
 export interface Setup {

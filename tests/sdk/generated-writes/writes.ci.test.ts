@@ -9,7 +9,7 @@ import { generateScenes, mayBeRefused } from './scenes.js';
 it('a generated write reads back as given and destroys nothing unread, or is refused for a reason', async () => {
   await using cluster = await startTestCluster({ servers: 1 });
   const client = cluster.client({ timeoutMs: PATIENCE_MS, logger: false });
-  const results = await runScenes({ client, liveValue }, '/writes', generateScenes(firstSeed(), 300));
+  const results = await runScenes({ client, liveValue }, '/writes', await generateScenes(firstSeed(), 300));
   expect(results.filter(({ outcome }) => !keepsRule(outcome))).toEqual([]);
   expect(results.filter(({ scene, outcome }) => outcome === 'refused' && !mayBeRefused(scene))).toEqual([]);
 });

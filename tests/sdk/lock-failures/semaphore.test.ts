@@ -231,7 +231,7 @@ describe('the calls of a session', () => {
       const work = async ({ token }: { token: bigint }): Promise<void> => {
         const { children } = await session.listChildren(`${path}/permits`, { withStat: true });
         const own = children.find(({ stat }) => stat!.czxid === token)!;
-        shown.set(data, new TextDecoder().decode((await session.get(own.path)).data));
+        shown.set(data, new TextDecoder().decode((await session.get(own.path)).data!));
       };
       calls.push(withPermit(owner, path, 2, work, { timeoutMs: 50, data }).catch(({ name }: Error) => name));
       await sleep(5);

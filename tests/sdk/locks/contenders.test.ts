@@ -1,6 +1,6 @@
 import { LeaderElection, Lock, ReadWriteLock, TimeoutError, withLock } from '@zkl/client-sdk';
 import { startTestCluster } from '@zkl/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, describe, expect, it } from 'vitest';
 import { parseEntryName } from '@zkl/wire/internal';
 import { EntriesAhead } from '../../../packages/client-sdk/src/recipes/lock-queue/entries-ahead.js';
@@ -54,7 +54,7 @@ describe('other children of a lock', () => {
     const runs = fc.array(fc.tuple(fc.constantFrom('lock-', '', '7f__lock__', 'read-'), fc.nat(100), fc.boolean()), {
       maxLength: 3,
     });
-    const property = fc.asyncProperty(runs, fc.nat(100), async (groups, noted) => {
+    const property = fc.property(runs, fc.nat(100), async (groups, noted) => {
       const { path: folder } = await client.create('/queue-', null, { sequential: true });
       let predecessor: string | undefined;
       for (const [prefix, count, isEntry] of groups) {

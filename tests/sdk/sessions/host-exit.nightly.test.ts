@@ -68,7 +68,7 @@ describe.each([
 
   it('records the shutdown of a running job, and releases no lock that it may rely on', async () => {
     const name = await runAndExit('job');
-    const record = async () => new TextDecoder().decode((await client.get(`/schedules/${name}`)).data);
+    const record = async () => new TextDecoder().decode((await client.get(`/schedules/${name}`)).data!);
     await until(async () => (await record()).includes('"isStopping":true'));
     expect((await client.exists(`/schedules/${name}/runners`))?.numChildren).toBe(1);
     expect((await client.exists(`/${name}`))?.numChildren).toBe(1);

@@ -15,5 +15,5 @@ it('a server that has lost its disk and its member list does not make the others
   await cluster.stop([1, 2]);
   await cluster.serve([1, 2]);
   const { data } = await cluster.client(1, 2).get('/a');
-  expect(new TextDecoder().decode(data)).toBe('x');
+  expect(new TextDecoder().decode(data!)).toBe('x');
 });

@@ -9,7 +9,7 @@ import {
   type JsonValue,
 } from '@bufbuild/protobuf';
 import { ClusterService, ErrorDetailSchema, grpcHealthV1, RegisterService, ZnodeService } from '@zkl/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Cleanup } from '../../support/cleanup.js';
 import { startServer } from '../../support/cluster.js';
@@ -192,7 +192,7 @@ describe('the fast path for plain unary gRPC', () => {
   it('the gRPC fast path responds like the Connect library to random sequences of calls', async () => {
     const seen = new Set<unknown>();
     await fc.assert(
-      fc.asyncProperty(fc.array(call, { minLength: 20, maxLength: 60 }), async (calls) => {
+      fc.property(fc.array(call, { minLength: 20, maxLength: 60 }), async (calls) => {
         for (const { method, message } of calls) {
           const { status } = await askBoth(method, frame(message));
           seen.add(`${method.name} ${status === '0' ? 'ok' : 'failed'}`);

@@ -11,7 +11,7 @@ import {
   type Stat,
 } from '@zkl/wire';
 import { withQuotaMark } from '@zkl/wire/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { command, guard, guardedCommand, result, ruleCommand } from '../../../packages/wire/src/testing/arbitraries.js';
 import { base64, writeList } from './text.js';
 
@@ -87,19 +87,20 @@ function entryOf(plain: Uint8Array, prefixes: { readonly keepsQuotas?: true; rea
   return { bytes: base64(bytes), means: decodeCommand(bytes), ...prefixes };
 }
 
-function sampleCommands(): object[] {
+async function sampleCommands(): Promise<object[]> {
   const writeId = { clientId: 'client-ä', requestId: 2 ** 40, answeredThrough: 3 };
   const session = { epoch: 1, counter: 2 };
   const tags = [{}, { writeId }, { writeId, ordered: true }, { session, writeId }];
   const deletion = encodeCommand({ kind: 'delete', path: '/a', expectedVersion: -1 }, { writeId });
+  const commands = await fc.sample(command, { seed: SEED, numRuns: SAMPLES });
+  const rules = await fc.sample(ruleCommand, FEW);
+  const guarded = await fc.sample(fc.tuple(guardedCommand, guard), FEW);
   return [
-    ...fc
-      .sample(command, { seed: SEED, numRuns: SAMPLES })
-      .map((one, at) => entryOf(encodeCommand(one, one.kind === 'sessionClose' ? tags[3] : tags[at % tags.length]))),
-    ...fc.sample(ruleCommand, FEW).map((one) => entryOf(encodeCommand(one))),
-    ...fc
-      .sample(fc.tuple(guardedCommand, guard), FEW)
-      .map(([one, own]) => entryOf(encodeCommand(one, { session, guard: own }))),
+    ...commands.map((one, at) =>
+      entryOf(encodeCommand(one, one.kind === 'sessionClose' ? tags[3] : tags[at % tags.length])),
+    ),
+    ...rules.map((one) => entryOf(encodeCommand(one))),
+    ...guarded.map(([one, own]) => entryOf(encodeCommand(one, { session, guard: own }))),
     entryOf(encodeCommand({ kind: 'sessionAttach' }, { session })),
     entryOf(deletion, { caller: 'alice' }),
     entryOf(deletion, { keepsQuotas: true }),
@@ -108,9 +109,9 @@ function sampleCommands(): object[] {
 }
 
 /** Records encoded commands and replies, each with its decoded value. */
-export function recordWire(folder: string): void {
-  writeList(join(folder, 'commands.json'), sampleCommands());
-  const answers = [...replies, ...fc.sample(result, { seed: SEED, numRuns: SAMPLES })];
+export async function recordWire(folder: string): Promise<void> {
+  writeList(join(folder, 'commands.json'), await sampleCommands());
+  const answers = [...replies, ...(await fc.sample(result, { seed: SEED, numRuns: SAMPLES }))];
   const entries = answers.map((reply) => {
     const writer = new ByteWriter();
     appendReply(reply, writer);

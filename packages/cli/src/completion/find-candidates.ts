@@ -29,12 +29,10 @@ export async function findCandidates(role: WordRole, prefix: string, sources: So
     valuesOf(type, prefix.slice(head.length), sources, limit.signal).catch(() => []),
     new Promise<Candidate[]>((resolve) => void onAbort(limit.signal, () => resolve([]))),
   ]);
-  return (
-    [...words, ...values.map((value) => ({ ...value, text: head + value.text }))]
-      .filter(({ text }) => text.startsWith(prefix))
-      // Shells print candidates as they are, so a control character would reach the terminal.
-      .filter(({ text }) => escapeName(text) === text)
-  );
+  return [...words, ...values.map((value) => ({ ...value, text: head + value.text }))]
+    .filter(({ text }) => text.startsWith(prefix))
+    // Shells print candidates as they are, so a control character would reach the terminal.
+    .filter(({ text }) => escapeName(text) === text);
 }
 
 /** The kind of local file that a type stands for, if any. */

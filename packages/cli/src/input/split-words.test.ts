@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { continueWord, refuseUnquotedJson, splitWords } from './split-words.js';
 
@@ -38,8 +38,8 @@ describe('splitWords', () => {
     expect(splitWords('get ').endsBetweenWords).toBe(true);
   });
 
-  test.each(['', "'", '"', '\\'] as const)('reads back whatever continueWord adds after a%s', (typed) => {
-    fc.assert(
+  test.each(['', "'", '"', '\\'] as const)('reads back whatever continueWord adds after a%s', async (typed) => {
+    await fc.assert(
       fc.property(fc.string({ unit: fc.constantFrom(...'an \'"\\$`!#é'), minLength: 1 }), (text) => {
         expect(texts(`a${typed}${continueWord(text, typed || undefined, /[ '"\\]/g)} b`)).toEqual([`a${text}`, 'b']);
       }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { comparePaths } from './subtree-entry.js';
 import { Spool } from './sorted-spool.js';
@@ -9,9 +9,9 @@ test('a znode sorts directly before its descendants', () => {
   expect(['/a-b', '/a/b', '/a', '', '/a b/c'].sort(comparePaths)).toEqual(['', '/a', '/a/b', '/a b/c', '/a-b']);
 });
 
-test('a spool sorts stably whatever the size of its buffer, and can be read twice', { tags: 'slow' }, () => {
+test('a spool sorts stably whatever the size of its buffer, and can be read twice', { tags: 'slow' }, async () => {
   const items = fc.array(fc.record({ path, data: fc.option(fc.uint8Array()) }), { maxLength: 60, size: 'max' });
-  fc.assert(
+  await fc.assert(
     fc.property(items, fc.integer({ min: 1, max: 5_000 }), (list, bufferBytes) => {
       using spool = new Spool<(typeof list)[number]>(bufferBytes);
       for (const item of list) spool.add(item);

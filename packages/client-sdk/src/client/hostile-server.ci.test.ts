@@ -3,7 +3,7 @@ import { create, fromBinary, toBinary, type MessageInitShape } from '@bufbuild/p
 import { AttachResponseSchema, ExchangeRequestSchema, ListMembersResponseSchema } from '@zkl/protocol';
 import { appendReply, ByteWriter, FrameCutter, ZXID_ZERO, type Reply } from '@zkl/wire';
 import { createServer as createHttp1Server } from 'node:http';
-import { createServer as createHttp2Server, type ServerHttp2Stream } from 'node:http2';
+import { createServer as createHttp2Server, type IncomingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
 import { createServer as createTcpServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
 import { createClient, isZklError, type Client, type ClientOptions, type ZklError } from '../index.js';
@@ -47,7 +47,7 @@ const LATE_MS = 100;
 async function http2(onStream: (stream: ServerHttp2Stream, path: string) => void) {
   const counted = { address: '', requests: 0 };
   const server = createHttp2Server();
-  server.on('stream', (stream, headers) => {
+  server.on('stream', (stream: ServerHttp2Stream, headers: IncomingHttpHeaders) => {
     counted.requests += 1;
     stream.on('error', () => undefined);
     onStream(stream, headers[':path'] ?? '');

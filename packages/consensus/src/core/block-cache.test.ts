@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ConsensusFault } from './assert.js';
 import { endOf, endsAfter, weightOf, type Block } from './block.js';
@@ -72,7 +72,7 @@ describe('BlockCache', () => {
     ]);
   });
 
-  it('behaves like a plain array for any sequence of appends, truncations and evictions', () => {
+  it('behaves like a plain array for any sequence of appends, truncations and evictions', async () => {
     const operation = fc.oneof(
       fc.record({
         kind: fc.constant('append' as const),
@@ -83,7 +83,7 @@ describe('BlockCache', () => {
       fc.record({ kind: fc.constant('evict' as const), at: fc.nat(20), keep: fc.nat(1_000) }),
       fc.record({ kind: fc.constant('read' as const), at: fc.nat(20) }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(operation, { maxLength: 60 }), (operations) => {
         const window = new BlockCache(ZXID_ZERO);
         const list: Block[] = [];

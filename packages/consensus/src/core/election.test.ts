@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { CoreContext } from './core-context.js';
 import { compareVotes, countsFor, Election } from './election.js';
@@ -33,8 +33,8 @@ describe('compareVotes', () => {
       expect(compareVotes(ascending[i]!, ascending[i - 1]!)).toBeGreaterThan(0);
   });
 
-  it('ranks any two election votes consistently (a total order)', () => {
-    fc.assert(
+  it('ranks any two election votes consistently (a total order)', async () => {
+    await fc.assert(
       fc.property(vote, vote, vote, (a, b, c) => {
         expect(Math.sign(compareVotes(a, b))).toBe(-Math.sign(compareVotes(b, a)) + 0);
         if (compareVotes(a, b) >= 0 && compareVotes(b, c) >= 0) expect(compareVotes(a, c)).toBeGreaterThanOrEqual(0);

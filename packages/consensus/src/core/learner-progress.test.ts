@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { weightOf, type Block } from './block.js';
 import { LearnerProgress } from './learner-progress.js';
@@ -31,8 +31,8 @@ describe('LearnerProgress', () => {
     expect(learner.inflightBytes).toBe(0);
   });
 
-  it('counts the bytes that were sent and not yet acknowledged as in flight', () => {
-    fc.assert(
+  it('counts the bytes that were sent and not yet acknowledged as in flight', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.nat(100), { minLength: 1, maxLength: 20 }), fc.array(fc.nat(25)), (sizes, acks) => {
         const learner = new LearnerProgress(2, 1, 'voter', 0, { now: 0, ticks: DEFAULT_TICKS });
         const blocks = sizes.map((bytes, index) => block(index + 1, bytes));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { nextVoters } from './next-voters.js';
 
@@ -14,10 +14,10 @@ it.each([
   expect(nextVoters({ voters, silent, ready })).toEqual(expected);
 });
 
-it('nextVoters keeps every responsive voter, never shrinks, and grows only to an odd number', () => {
+it('nextVoters keeps every responsive voter, never shrinks, and grows only to an odd number', async () => {
   const ids = [1, 2, 3, 4, 5, 6, 7];
   const some = fc.subarray(ids);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.subarray(ids, { minLength: 1 }), some, some, (voters, silent, ready) => {
       const next = nextVoters({ voters, silent, ready });
       expect(next).toEqual(expect.arrayContaining(voters.filter((id) => !silent.includes(id))));

@@ -1,5 +1,5 @@
 import { sample } from '@zkl/dev-tools/sample';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { runStory } from '../testing/story.js';
 
@@ -13,8 +13,8 @@ const partition = fc.record({
   writes: fc.array(fc.nat(2), { minLength: 6, maxLength: 6 }),
 });
 
-it('a connected majority elects a leader, whatever the other voters reach and have logged', () => {
-  fc.assert(
+it('a connected majority elects a leader, whatever the other voters reach and have logged', async () => {
+  await fc.assert(
     fc.property(partition, ({ order, links, writes }) => {
       const cuts = order
         .slice(0, 2)

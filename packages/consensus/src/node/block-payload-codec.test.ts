@@ -1,10 +1,10 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { joinOperations, splitOperations, takeRoomBefore } from './block-payload-codec.js';
 
 describe('a block payload', () => {
-  it("a block's payload decodes to the writes it was built from, including empty ones", () => {
-    fc.assert(
+  it("a block's payload decodes to the writes it was built from, including empty ones", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 300 })), (operations) => {
         const bytes = operations.reduce((sum, operation) => sum + operation.byteLength, 0);
         expect(splitOperations(joinOperations(operations, bytes))).toEqual(operations);

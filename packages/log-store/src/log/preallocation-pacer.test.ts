@@ -11,7 +11,7 @@ function reached(pace: PreallocationPacer): { readonly shares: number[]; readonl
     }
   };
   void work();
-  return { shares, settled: () => new Promise(setImmediate) };
+  return { shares, settled: () => new Promise((resolve) => setImmediate(resolve)) };
 }
 
 it('preallocation advances as the log grows, and finishes before the segment is full', async () => {

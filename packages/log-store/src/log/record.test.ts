@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib';
 import { BlockMaker, sampleMemberList } from '@zkl/consensus/testing';
 import { joinOperations, type Block } from '@zkl/consensus';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decodeRecord, encodeRecord, recordOf } from './record.js';
 
@@ -41,8 +41,8 @@ describe('a log record', () => {
     expect(() => decodeRecord(withKind(writes, 1))).toThrow(/not a valid record: invalid member list/);
   });
 
-  it('decodes to the original block at any offset in a buffer', () => {
-    fc.assert(
+  it('decodes to the original block at any offset in a buffer', async () => {
+    await fc.assert(
       fc.property(blocks, fc.nat(70), (block, offset) => {
         const record = encodeRecord(block);
         const bytes = new Uint8Array(offset + record.byteLength + 10);
@@ -103,8 +103,8 @@ describe('a log record', () => {
     }
   });
 
-  it('random bytes are rejected as a log record', () => {
-    fc.assert(
+  it('random bytes are rejected as a log record', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), fc.nat(250), (bytes, offset) => {
         expect(() => decodeRecord(bytes, offset)).toThrow(expect.objectContaining({ code: 'RECORD_INVALID' }));
       }),

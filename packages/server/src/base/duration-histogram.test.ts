@@ -1,9 +1,9 @@
 import { DURATION_BUCKETS_S } from '@zkl/wire';
-import { Histogram, Registry } from 'prom-client';
+import { Histogram, Registry } from '@prometheus-io/client';
 import { expect, it } from 'vitest';
 import { DurationHistogram } from './duration-histogram.js';
 
-it('is written as the histogram of prom-client is', async () => {
+it('is written as the histogram of the Prometheus client is', async () => {
   const [ours, theirs] = [new Registry(), new Registry()];
   const durations = new DurationHistogram('time', 'A time.', 'kind');
   durations.addTo(ours);

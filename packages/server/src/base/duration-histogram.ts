@@ -1,5 +1,5 @@
 import { DURATION_BUCKETS_S } from '@zkl/wire';
-import type { Metric, Registry } from 'prom-client';
+import type { Metric, Registry } from '@prometheus-io/client';
 
 interface Series {
   readonly labels: Readonly<Record<string, string>>;
@@ -9,8 +9,8 @@ interface Series {
 }
 
 /**
- * A Prometheus histogram of durations, with at most one label. It replaces prom-client's histogram,
- * which validates and hashes the labels on every observation and is too slow for the write path.
+ * A Prometheus histogram of durations, with at most one label. It replaces that of the Prometheus
+ * client, which validates the labels on every observation and is too slow for the write path.
  */
 export class DurationHistogram {
   readonly name: string;
@@ -47,7 +47,7 @@ export class DurationHistogram {
   addTo(registry: Registry): void {
     const head = { name: this.name, help: this.help, type: 'histogram' };
     const get = () => ({ ...head, values: [...this.#series.values()].flatMap((one) => this.#samples(one)) });
-    // A prom-client registry uses only these members of a metric, so the cast is safe.
+    // A registry uses only these members of a metric, so the cast is safe.
     registry.registerMetric({ ...head, get } as unknown as Metric);
   }
 

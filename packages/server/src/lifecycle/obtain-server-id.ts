@@ -1,5 +1,6 @@
 import type { ServerId } from '@zkl/consensus';
 import { LEVEL_MAX } from '@zkl/wire';
+import type { HttpResponse } from '../api/http/http-types.js';
 import { AdminPort } from '../api/admin/admin-port.js';
 import { listenSharedPort, type SharedPort } from '../api/port/shared-port.js';
 import { waitForAddress } from '../api/port/wait-for-address.js';
@@ -83,7 +84,7 @@ async function join(joining: Joining, files: WatchedFiles): Promise<ServerId> {
       limits: { connectionsMax: limits.connectionsMax, connectionsPerAddressMax: limits.connectionsPerAddressMax },
       listen: dependencies.listen,
       tls,
-      onHttp: (_request, response) => void response.writeHead(503).end(),
+      onHttp: (_request, response: HttpResponse) => void response.writeHead(503).end(),
       onPeer: (socket, head, onAuthenticated) => transport.accept(socket, head, onAuthenticated),
     });
   const stopping = new AbortController();

@@ -1,4 +1,4 @@
-import { Counter, Gauge, type Registry } from 'prom-client';
+import { Counter, Gauge, type Registry } from '@prometheus-io/client';
 
 type Series = readonly [labels: Readonly<Record<string, string>>, value: number];
 
@@ -24,7 +24,7 @@ export function addLabelledMetric(
     }
   };
   const settings = { name, help, labelNames, registers: [registry], collect };
-  const metric: Counter | Gauge = name.endsWith('_total') ? new Counter(settings) : new Gauge(settings);
+  const metric: Counter<string> | Gauge<string> = name.endsWith('_total') ? new Counter(settings) : new Gauge(settings);
 }
 
 /** As `addLabelledMetric`, for one series without labels. `undefined` leaves it out of a scrape. */

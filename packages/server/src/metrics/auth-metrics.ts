@@ -1,4 +1,4 @@
-import type { Registry } from 'prom-client';
+import type { Registry } from '@prometheus-io/client';
 import type { PolicyStatus } from '../security/auth/policy-status.js';
 import type { RefusalCount } from '../security/auth/denied-call-tracker.js';
 import { addLabelledMetric, addMetric } from './add-metric.js';

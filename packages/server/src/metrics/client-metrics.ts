@@ -1,4 +1,4 @@
-import { Counter, Gauge, type Registry } from 'prom-client';
+import { Counter, Gauge, type Registry } from '@prometheus-io/client';
 import type { OwnerUsage } from '../coordination/inspect/owner-usage.js';
 
 /** Clients choose their addresses, so the number of labels must not depend on them. */
@@ -27,6 +27,8 @@ export function addClientMetrics(registry: Registry, usage: () => readonly Owner
     };
     const help = `${what} of this server's ${OWNERS_MAX} busiest owners: callers, or addresses for \`anyone\`.`;
     const settings = { name: `zkl_owner_${name}`, help, labelNames: ['owner'], registers: [registry], collect };
-    const metric: Counter | Gauge = name.endsWith('_total') ? new Counter(settings) : new Gauge(settings);
+    const metric: Counter<string> | Gauge<string> = name.endsWith('_total')
+      ? new Counter(settings)
+      : new Gauge(settings);
   }
 }

@@ -1,4 +1,4 @@
-import type { Registry } from 'prom-client';
+import type { Registry } from '@prometheus-io/client';
 import type { ConnectionRefusal } from '../api/port/shared-port.js';
 import type { Propose } from '../coordination/session/stepwise-session-close.js';
 import { DurationHistogram } from '../base/duration-histogram.js';

@@ -1,4 +1,4 @@
-import { Registry } from 'prom-client';
+import { Registry } from '@prometheus-io/client';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { deferred } from '../base/deferred.js';
 import { addDiskMetrics, toDiskSpace, type DiskSpace } from './disk-metrics.js';

@@ -1,6 +1,6 @@
 import type { StatsFs } from 'node:fs';
 import { statfs } from 'node:fs/promises';
-import type { Registry } from 'prom-client';
+import type { Registry } from '@prometheus-io/client';
 import { LatestResult } from '../base/cached-computation.js';
 import { addMetric } from './add-metric.js';
 

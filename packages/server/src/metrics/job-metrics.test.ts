@@ -1,4 +1,4 @@
-import { Registry } from 'prom-client';
+import { Registry } from '@prometheus-io/client';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { NO_JOBS, type JobCounts } from './count-jobs.js';
 import { JobMetrics } from './job-metrics.js';

@@ -1,4 +1,4 @@
-import type { Registry } from 'prom-client';
+import type { Registry } from '@prometheus-io/client';
 import type { JobCounts } from './count-jobs.js';
 import { addLabelledMetric, addMetric } from './add-metric.js';
 

@@ -1,5 +1,5 @@
 import { DURATION_BUCKETS_S, quietly, type TelemetryAttributes, type TelemetryMeter } from '@zkl/wire';
-import { Counter, Gauge, type Registry } from 'prom-client';
+import { Counter, Gauge, type Registry } from '@prometheus-io/client';
 import type { DurationHistogram } from '../base/duration-histogram.js';
 
 /**
@@ -17,7 +17,7 @@ export function bridgeToMeter(
     const histogram = meter.createHistogram(durations.name, { description: durations.help, unit: 's', advice });
     durations.onObserved = (seconds, labels) => quietly(() => histogram.record(seconds, { ...labels, ...common }));
   }
-  const observed = new Map<unknown, Counter | Gauge>();
+  const observed = new Map<unknown, Counter<string> | Gauge<string>>();
   for (const { name, help: description } of registry.getMetricsAsArray()) {
     const metric = registry.getSingleMetric(name);
     if (metric instanceof Gauge) observed.set(meter.createObservableGauge(name, { description }), metric);
@@ -33,7 +33,7 @@ export function bridgeToMeter(
  */
 function observe(
   meter: TelemetryMeter,
-  observed: Map<unknown, Counter | Gauge>,
+  observed: Map<unknown, Counter<string> | Gauge<string>>,
   common: TelemetryAttributes,
 ): () => void {
   const instruments = [...observed.keys()];

@@ -1,5 +1,5 @@
 import type { FrontEndStats } from '@zkl/zookeeper';
-import type { Registry } from 'prom-client';
+import type { Registry } from '@prometheus-io/client';
 import { addLabelledMetric, addMetric } from './add-metric.js';
 
 const FIGURES = [

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { checkHistory } from './check-history.js';
 import { formatHistory, parseHistory } from './json-lines.js';
@@ -122,9 +122,9 @@ describe('the linearizability search rejects', () => {
 });
 
 describe('the linearizability search', () => {
-  it('the linearizability search agrees with a brute-force search on small random histories', () => {
+  it('the linearizability search agrees with a brute-force search on small random histories', async () => {
     const seen = { linearizable: 0, violation: 0, undecided: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(anyCall(), { minLength: 1, maxLength: 5 }), (history) => {
         const kind = verdictOf(history) as keyof typeof seen;
         seen[kind]++;

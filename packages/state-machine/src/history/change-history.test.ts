@@ -1,6 +1,6 @@
 import { sample } from '@zkl/dev-tools/sample';
 import { seedRange } from '@zkl/dev-tools/seeds';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { compareZxids, type Command, type TransactionOperation, type Zxid } from '@zkl/wire';
 import { ChangeHistory } from './change-history.js';
@@ -120,13 +120,13 @@ describe('the change history', () => {
   it(
     'the change history has every change after its floor whatever is evicted, and positions only increase',
     { tags: 'slow' },
-    () => {
+    async () => {
       const step = fc.record({
         kind: fc.constantFrom('set', 'set', 'set', 'rollback', 'transaction', 'remake'),
         node: fc.nat(3),
         size: fc.oneof({ weight: 9, arbitrary: fc.nat(60) }, { weight: 1, arbitrary: fc.constantFrom(150, 250, 900) }),
       });
-      fc.assert(
+      await fc.assert(
         fc.property(
           fc.array(fc.array(step, { minLength: 1, maxLength: 5 }), { maxLength: 40, size: 'max' }),
           fc.integer({ min: 1, max: 30 }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { asCaller, compareZxids, encodeCommand, LEVEL_OF_CALLERS, type Command, type Zxid } from '@zkl/wire';
 import { bytesOf, Feeder } from '../testing/block-feeder.js';
@@ -89,13 +89,13 @@ describe('pastVersions', () => {
   it(
     'pastVersions matches what reads returned at every retained zxid, however small the history is',
     { tags: 'slow' },
-    () => {
+    async () => {
       const step = fc.record({
         path: fc.constantFrom('/a', '/ab', '/c'),
         kind: fc.constantFrom('set', 'set', 'create', 'delete'),
         size: fc.nat(300),
       });
-      fc.assert(
+      await fc.assert(
         fc.property(fc.array(step, { maxLength: 60 }), fc.integer({ min: 1, max: 20 }), (steps, changesMax) => {
           const tree = new Tree({ changesMax, bytesMax: 4_096 });
           const seen: Record<string, string | undefined>[] = [{}];
@@ -257,32 +257,36 @@ describe('changes of persistent znodes that the history has evicted', () => {
     expect(tree.versions('/a').versions).toMatchObject([{ caller: 'ann' }]);
   });
 
-  it('have no gap and no wrong value, although paths change their kind and transactions fail', { tags: 'slow' }, () => {
-    const step = fc.record({
-      path: fc.constantFrom('/a', '/b'),
-      kind: fc.constantFrom('set', 'create', 'container', 'remove', 'churn', 'fail'),
-      count: fc.nat(40),
-      size: fc.nat(8_000),
-    });
-    fc.assert(
-      fc.property(fc.array(step, { maxLength: 40, size: 'max' }), (steps) => {
-        const tree = new Tree({ changesMax: 50 });
-        const complete = new Tree({ changesMax: 4_000, bytesMax: 1 << 24 });
-        steps.forEach(({ path, kind, count, size }, index) => {
-          const filler = Array.from({ length: 2 * count }, (_, i) => container(`/lock-${i}`));
-          const then = [set(path, 'never'), ...filler, remove('/none')];
-          for (const one of [tree, complete]) {
-            if (kind === 'churn') churn(one, count, size);
-            else if (kind === 'fail') one.apply({ kind: 'transaction', compares: [], then, else: [] });
-            else one.apply({ set, create, container, remove }[kind](path, `value ${index}`));
-          }
-          const [some, all] = [tree, complete].map((one) =>
-            one.versions(path).versions.map(({ data }) => textOf(data)),
-          );
-          expect(some).toEqual(all!.slice(0, some!.length));
-        });
-      }),
-      { numRuns: 25 },
-    );
-  });
+  it(
+    'have no gap and no wrong value, although paths change their kind and transactions fail',
+    { tags: 'slow' },
+    async () => {
+      const step = fc.record({
+        path: fc.constantFrom('/a', '/b'),
+        kind: fc.constantFrom('set', 'create', 'container', 'remove', 'churn', 'fail'),
+        count: fc.nat(40),
+        size: fc.nat(8_000),
+      });
+      await fc.assert(
+        fc.property(fc.array(step, { maxLength: 40, size: 'max' }), (steps) => {
+          const tree = new Tree({ changesMax: 50 });
+          const complete = new Tree({ changesMax: 4_000, bytesMax: 1 << 24 });
+          steps.forEach(({ path, kind, count, size }, index) => {
+            const filler = Array.from({ length: 2 * count }, (_, i) => container(`/lock-${i}`));
+            const then = [set(path, 'never'), ...filler, remove('/none')];
+            for (const one of [tree, complete]) {
+              if (kind === 'churn') churn(one, count, size);
+              else if (kind === 'fail') one.apply({ kind: 'transaction', compares: [], then, else: [] });
+              else one.apply({ set, create, container, remove }[kind](path, `value ${index}`));
+            }
+            const [some, all] = [tree, complete].map((one) =>
+              one.versions(path).versions.map(({ data }) => textOf(data)),
+            );
+            expect(some).toEqual(all!.slice(0, some!.length));
+          });
+        }),
+        { numRuns: 25 },
+      );
+    },
+  );
 });

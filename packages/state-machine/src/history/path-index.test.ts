@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 import type { Command } from '@zkl/wire';
 import { Feeder } from '../testing/block-feeder.js';
@@ -20,13 +20,13 @@ function scan(history: ChangeHistory, isWanted: (view: ChangeView) => boolean): 
   return found;
 }
 
-it('finds what a scan finds, across evictions, rollbacks and resets', () => {
+it('finds what a scan finds, across evictions, rollbacks and resets', async () => {
   const write = fc.tuple(fc.constantFrom('create', 'create', 'set', 'delete'), fc.constantFrom(...PATHS));
   const step = fc.record({
     writes: fc.array(write, { minLength: 1, maxLength: 3 }),
     then: fc.constantFrom('write', 'write', 'write', 'look', 'look', 'look', 'reset'),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(step, { minLength: 40, maxLength: 60 }),
       fc.integer({ min: 1, max: 60 }),

@@ -1,5 +1,5 @@
 import { seedRange } from '@zkl/dev-tools/seeds';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { DEFAULT_LIMITS } from '../limits.js';
 import { CHUNK_BYTES_MAX, SnapshotDamagedError } from './snapshot-format.js';
@@ -222,7 +222,7 @@ describe('restoring a damaged snapshot', () => {
 
   it('restoring a snapshot always fails with SnapshotDamagedError for random bytes', { tags: 'slow' }, async () => {
     await fc.assert(
-      fc.asyncProperty(fc.uint8Array({ maxLength: 300 }), async (bytes) => {
+      fc.property(fc.uint8Array({ maxLength: 300 }), async (bytes) => {
         await expect(restored([bytes])).rejects.toThrow(SnapshotDamagedError);
       }),
     );

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { NO_SLOT, SlotIndex } from './slot-hash-index.js';
 
@@ -9,10 +9,10 @@ function slotsOf(index: SlotIndex, hash: number): number[] {
 }
 
 describe('the slot index', () => {
-  it('the hash index finds exactly the entries that were added and not removed, when hashes collide', () => {
+  it('the hash index finds exactly the entries that were added and not removed, when hashes collide', async () => {
     // These hashes fall into one shard, with probe sequences that overlap and wrap around.
     const hashes = fc.constantFrom(0, 1, 2, 6, 7, 8, 15, 16, 31);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.tuple(hashes, fc.integer({ min: 0, max: 60 })), { maxLength: 200 }), (operations) => {
         const index = new SlotIndex();
         const model = new Map<number, number>();

@@ -1,5 +1,5 @@
 import { BlockList } from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decodeAcl, encodeAcl, isEncodedOpenAcl } from './acl-codec.js';
 import { isValidAclEntry, normalizeAcl } from './acl-validation.js';
@@ -70,7 +70,7 @@ describe('an ip entry', () => {
     expect(contains(network, address)).toBe(isContained);
   });
 
-  it.each(['ipv4', 'ipv6'] as const)('agrees with BlockList of Node.js for %s', (family) => {
+  it.each(['ipv4', 'ipv6'] as const)('agrees with BlockList of Node.js for %s', async (family) => {
     const bits = family === 'ipv4' ? 32 : 128;
     const format = (value: bigint): string => {
       const hex = value.toString(16).padStart(bits / 4, '0');
@@ -78,7 +78,7 @@ describe('an ip entry', () => {
     };
     // The lowest IPv6 addresses include the IPv4-mapped ones, which BlockList treats differently.
     const base = fc.bigInt({ min: family === 'ipv6' ? 3n << 100n : 0n, max: (1n << BigInt(bits)) - 1n });
-    fc.assert(
+    await fc.assert(
       fc.property(base, fc.nat(bits), fc.nat(bits - 1), (value, prefix, flipped) => {
         const [network, address] = [format(value), format(value ^ (1n << BigInt(flipped)))];
         const list = new BlockList();
@@ -137,8 +137,8 @@ describe('the entries that a client sends', () => {
 });
 
 describe('an encoded ACL', () => {
-  it('is decoded only if it is complete', () => {
-    fc.assert(
+  it('is decoded only if it is complete', async () => {
+    await fc.assert(
       fc.property(acl, fc.nat(), (entries, cut) => {
         const bytes = encodeAcl(entries);
         expect(decodeAcl(bytes)).toEqual(entries);

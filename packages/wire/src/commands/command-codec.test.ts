@@ -1,5 +1,5 @@
 import { sample } from '@zkl/dev-tools/sample';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { encodeCommand, isValidWriteId, type CommandTags } from './command-codec.js';
 import { decodeCommand } from './command-decoder.js';
@@ -53,8 +53,8 @@ const tagged = fc.oneof(
 );
 
 describe('the command codec', () => {
-  it('reads back what it wrote, from any place in a buffer', () => {
-    fc.assert(
+  it('reads back what it wrote, from any place in a buffer', async () => {
+    await fc.assert(
       fc.property(tagged, fc.nat(9), ({ command: written, tags }, offset) => {
         const bytes = encodeCommand(written, tags);
         const buffer = new Uint8Array(bytes.length + offset + 3).fill(0xaa);
@@ -65,8 +65,8 @@ describe('the command codec', () => {
     );
   });
 
-  it('has one form for each command: what decodes is what would be encoded', () => {
-    fc.assert(
+  it('has one form for each command: what decodes is what would be encoded', async () => {
+    await fc.assert(
       fc.property(tagged, fc.nat(), fc.nat(255), ({ command: written, tags }, at, byte) => {
         const bytes = encodeCommand(written, tags);
         bytes[at % bytes.length] = byte;
@@ -77,12 +77,12 @@ describe('the command codec', () => {
     );
   });
 
-  it('never throws on random bytes, nor makes anything of a size that is not there', () => {
+  it('never throws on random bytes, nor makes anything of a size that is not there', async () => {
     const random = fc
       .tuple(fc.nat(255), fc.uint8Array({ maxLength: 60 }))
       .map(([tag, tail]) => new Uint8Array([tag, ...tail]));
     const reader = new CommandReader();
-    fc.assert(
+    await fc.assert(
       fc.property(random, (input) => {
         const isCommand = reader.read(input, 0, input.length);
         const decoded = decodeCommand(input);
@@ -101,8 +101,8 @@ describe('the command codec', () => {
     }
   });
 
-  it('refuses every command that is cut off, except where data run to the end', { tags: 'slow' }, () => {
-    fc.assert(
+  it('refuses every command that is cut off, except where data run to the end', { tags: 'slow' }, async () => {
+    await fc.assert(
       fc.property(tagged, ({ command: written, tags }) => {
         const runsOn =
           written.kind === 'registerWrite' ||
@@ -142,8 +142,8 @@ describe('the command codec', () => {
     }
   });
 
-  it('gives what changes the rules neither a write id nor a session', () => {
-    fc.assert(
+  it('gives what changes the rules neither a write id nor a session', async () => {
+    await fc.assert(
       fc.property(ruleCommand, writeId, session, (written, id, owner) => {
         expect(() => encodeCommand(written, { writeId: id })).toThrow(RangeError);
         expect(() => encodeCommand(written, { session: owner })).toThrow(RangeError);

@@ -1,6 +1,6 @@
 import { CODE_POINT } from '@zkl/dev-tools/code-point';
 import { sample } from '@zkl/dev-tools/sample';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ByteWriter } from './byte-writer.js';
 import { countCodePoints, readUtf8, utf8Length, writeUtf8 } from './utf8.js';
@@ -12,9 +12,9 @@ function encode(text: string): Uint8Array {
 }
 
 describe('UTF-8', () => {
-  it('is written as TextEncoder writes it, lone surrogates included', { tags: 'slow' }, () => {
+  it('is written as TextEncoder writes it, lone surrogates included', { tags: 'slow' }, async () => {
     const units = fc.array(fc.integer({ min: 0, max: 0xffff })).map((codes) => String.fromCharCode(...codes));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(units, fc.string({ unit: CODE_POINT })), (text) => {
         expect([...encode(text)]).toEqual([...new TextEncoder().encode(text)]);
       }),
@@ -35,8 +35,8 @@ describe('UTF-8', () => {
     },
   );
 
-  it('is read back as it was written', () => {
-    fc.assert(
+  it('is read back as it was written', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: CODE_POINT }), (text) => {
         const bytes = encode(text);
         expect(readUtf8(bytes, 0, bytes.length)).toBe(text);
@@ -51,7 +51,7 @@ describe('UTF-8', () => {
     expect(readUtf8(bytes, 0, bytes.length)).toBe(text);
   });
 
-  it('is refused exactly where a strict TextDecoder refuses it', () => {
+  it('is refused exactly where a strict TextDecoder refuses it', async () => {
     const odd = fc.constantFrom(
       0x00,
       0x7f,
@@ -73,7 +73,7 @@ describe('UTF-8', () => {
       0xff,
     );
     const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(odd, { maxLength: 6 }), (list) => {
         const bytes = new Uint8Array(list);
         let expected = -1;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   decodeCallEnd,
@@ -24,10 +24,10 @@ const id = fc.integer({ min: 1, max: 0xffff_ffff });
 const payloadOf = (frame: Uint8Array): Uint8Array => frame.subarray(FRAME_HEAD_BYTES);
 
 describe('the frames of calls', () => {
-  it('are decoded to what was encoded', () => {
+  it('are decoded to what was encoded', async () => {
     const text = fc.string({ unit: 'grapheme', maxLength: 50 });
     const refusal = fc.record({ code: text, message: text, detail: fc.uint8Array() });
-    fc.assert(
+    await fc.assert(
       fc.property(
         id,
         fc.option(id, { nil: undefined }),

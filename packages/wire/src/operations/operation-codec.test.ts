@@ -1,5 +1,5 @@
 import { sample } from '@zkl/dev-tools/sample';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ByteWriter } from '../encoding/byte-writer.js';
 import { encodeCommand } from '../commands/command-codec.js';
@@ -130,9 +130,9 @@ function decode(bytes: Uint8Array, reader = new OperationReader()): Item[] | und
 }
 
 describe('the operations of a session stream', () => {
-  it('are read as they were written, by a reader that was used before', () => {
+  it('are read as they were written, by a reader that was used before', async () => {
     const reader = new OperationReader();
-    fc.assert(
+    await fc.assert(
       fc.property(items, (list) => {
         expect(decode(encode(list), reader)).toEqual(list);
       }),
@@ -140,8 +140,8 @@ describe('the operations of a session stream', () => {
     );
   });
 
-  it('are refused when they are cut off anywhere but between two', () => {
-    fc.assert(
+  it('are refused when they are cut off anywhere but between two', async () => {
+    await fc.assert(
       fc.property(operation, operation, (first, second) => {
         const one = encode([first]).length;
         const bytes = encode([first, second]);
@@ -153,8 +153,8 @@ describe('the operations of a session stream', () => {
     );
   });
 
-  it('of random bytes end in a refusal or in operations, never in an exception or a loop', () => {
-    fc.assert(
+  it('of random bytes end in a refusal or in operations, never in an exception or a loop', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
         const list = decode(bytes);
         if (list !== undefined) expect(list.length).toBeLessThanOrEqual(bytes.length);
@@ -171,8 +171,8 @@ describe('the operations of a session stream', () => {
     expect(reader.queriesLeft).toBe(0);
   });
 
-  it('carry a write as the bytes that go to the log', () => {
-    fc.assert(
+  it('carry a write as the bytes that go to the log', async () => {
+    await fc.assert(
       fc.property(command, session, (one, owner) => {
         const writer = new ByteWriter(4);
         appendWrite(one, { session: owner }, writer);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { isValidPath } from './paths.js';
 
@@ -91,7 +91,7 @@ describe('Paths', () => {
     expect(isValidPath('/__proto__/constructor/toString')).toBe(true);
   });
 
-  it('are judged as the plain rule judges them', () => {
+  it('are judged as the plain rule judges them', async () => {
     const odd = fc.constantFrom(
       '/',
       '/',
@@ -110,7 +110,7 @@ describe('Paths', () => {
       '\ufff0',
       '\ud800',
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(odd, { maxLength: 10 }), fc.boolean(), (parts, sequential) => {
         const path = `/${parts.join('')}`;
         expect(isValidPath(path, sequential)).toBe(isModelPath(sequential ? `${path}1` : path));

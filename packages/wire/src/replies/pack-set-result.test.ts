@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { encodeResult } from './result-codec.js';
 import { packSetResult, SET_RESULT_BYTES, SET_RESULT_WORDS, zxidOfSetResult } from './pack-set-result.js';
@@ -7,8 +7,8 @@ import { result } from '../testing/arbitraries.js';
 const uint32 = fc.nat({ max: 0xffff_ffff });
 const words = fc.array(uint32, { minLength: SET_RESULT_WORDS, maxLength: SET_RESULT_WORDS });
 
-it('packs the bytes that the result codec writes, and touches nothing beside them', () => {
-  fc.assert(
+it('packs the bytes that the result codec writes, and touches nothing beside them', async () => {
+  await fc.assert(
     fc.property(words, fc.nat({ max: 5 }), (given, at) => {
       // Times are below 2^53.
       const all = given.map((word, i) => (i === 9 || i === 11 ? word & 0x1f_ffff : word));
@@ -46,8 +46,8 @@ it('packs the bytes that the result codec writes, and touches nothing beside the
   );
 });
 
-it('tells the zxid of a set, and of nothing else', () => {
-  fc.assert(
+it('tells the zxid of a set, and of nothing else', async () => {
+  await fc.assert(
     fc.property(result, uint32, uint32, (written, epoch, counter) => {
       const bytes = encodeResult({ ...written, zxid: { epoch, counter } });
       const expected = written.kind === 'set' ? { epoch, counter } : undefined;

@@ -1,5 +1,5 @@
 import { sample } from '@zkl/dev-tools/sample';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ByteWriter } from '../encoding/byte-writer.js';
 import { ERROR_CODE_NAMES } from '../error-codes.js';
@@ -75,8 +75,8 @@ function encode(replies: readonly Reply[]): Uint8Array {
 }
 
 describe('the replies of a session stream', () => {
-  it('are read as they were written', () => {
-    fc.assert(
+  it('are read as they were written', async () => {
+    await fc.assert(
       fc.property(fc.array(reply, { maxLength: 8 }), (replies) => {
         expect(decodeReplies(encode(replies))).toEqual(replies);
       }),
@@ -84,8 +84,8 @@ describe('the replies of a session stream', () => {
     );
   });
 
-  it('are refused when they are cut off anywhere but between two', () => {
-    fc.assert(
+  it('are refused when they are cut off anywhere but between two', async () => {
+    await fc.assert(
       fc.property(reply, reply, fc.nat(4), (first, second, offset) => {
         const one = encode([first]).length;
         const encoded = encode([first, second]);
@@ -97,11 +97,11 @@ describe('the replies of a session stream', () => {
     );
   });
 
-  it('of random bytes are refused or read, never an exception', () => {
+  it('of random bytes are refused or read, never an exception', async () => {
     const random = fc
       .tuple(fc.integer({ min: 60, max: 75 }), fc.uint8Array({ maxLength: 120 }))
       .map(([kind, tail]) => new Uint8Array([kind, ...tail]));
-    fc.assert(
+    await fc.assert(
       fc.property(random, (input) => {
         expect(() => decodeReply(input, 0, input.length)).not.toThrow();
         expect(() => decodeReplies(input)).not.toThrow();
@@ -110,8 +110,8 @@ describe('the replies of a session stream', () => {
     );
   });
 
-  it('take a result that was encoded before as it is', () => {
-    fc.assert(
+  it('take a result that was encoded before as it is', async () => {
+    await fc.assert(
       fc.property(result, (one) => {
         const writer = new ByteWriter();
         appendEncodedResult(encodeResult(one), writer);

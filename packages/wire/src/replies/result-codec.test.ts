@@ -1,13 +1,13 @@
 import { sample } from '@zkl/dev-tools/sample';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decodeResult, encodeResult } from './result-codec.js';
 import { ResultEncoder } from './result-encoder.js';
 import { result } from '../testing/arbitraries.js';
 
 describe('the result codec', () => {
-  it('reads back what it wrote', () => {
-    fc.assert(
+  it('reads back what it wrote', async () => {
+    await fc.assert(
       fc.property(result, (written) => {
         expect(decodeResult(encodeResult(written))).toEqual(written);
       }),
@@ -15,11 +15,11 @@ describe('the result codec', () => {
     );
   });
 
-  it('encodes many into shared buffers, of which none changes what was handed out before', () => {
+  it('encodes many into shared buffers, of which none changes what was handed out before', async () => {
     const encoder = new ResultEncoder();
-    const [first] = fc.sample(result, 1);
+    const [first] = await fc.sample(result, { numRuns: 1 });
     const long = { kind: 'error', zxid: first!.zxid, code: 'NO_NODE', path: `/${'x'.repeat(70_000)}` } as const;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(result, { minLength: 1, maxLength: 200, size: 'max' }), fc.nat(), (many, at) => {
         const written = [...many.slice(0, at % many.length), long, ...many.slice(at % many.length)];
         const encoded = written.map((one) => encoder.encode(one));
@@ -29,8 +29,8 @@ describe('the result codec', () => {
     );
   });
 
-  it('refuses what is cut off and what has a byte too many', () => {
-    fc.assert(
+  it('refuses what is cut off and what has a byte too many', async () => {
+    await fc.assert(
       fc.property(result, fc.nat(), (written, cut) => {
         const bytes = encodeResult(written);
         for (let length = cut % 7; length < bytes.length; length += 7)
@@ -40,11 +40,11 @@ describe('the result codec', () => {
     );
   });
 
-  it('never throws on random bytes', () => {
+  it('never throws on random bytes', async () => {
     const tagged = fc
       .tuple(fc.nat(20), fc.uint8Array({ maxLength: 120 }))
       .map(([tag, tail]) => new Uint8Array([tag, ...tail]));
-    fc.assert(
+    await fc.assert(
       fc.property(tagged, (bytes) => {
         expect(() => decodeResult(bytes)).not.toThrow();
       }),

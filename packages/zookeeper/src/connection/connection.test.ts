@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { CONNECTION_LOSS, JuteWriter, MemoryHost, RawClient, requests as r } from '../testing/index.js';
 
@@ -81,7 +81,7 @@ describe('frames', () => {
   it('may be split anywhere, and may follow the connect request at once', { tags: 'slow' }, async () => {
     const host = new MemoryHost();
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.integer({ min: 1, max: 400 }), { minLength: 1 }),
         fc.integer({ min: 0 }),
         async (sizes, xid) => {

@@ -1,6 +1,6 @@
 import { sample } from '@zkl/dev-tools/sample';
 import { compareZxids, ZXID_ZERO, type Command } from '@zkl/wire';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import {
   CONNECTION_LOSS,
@@ -99,7 +99,7 @@ describe('the order of a connection', () => {
     const step = fc.constantFrom<Step>(...STEPS, 'settle', 'settle', 'stopReading', 'startReading', 'commitOne');
     const steps = fc.array(step, { maxLength: 60, size: 'max' });
     await fc.assert(
-      fc.asyncProperty(steps, fc.constantFrom(1, 300, 1 << 20), async (schedule, unsentBytesPause) => {
+      fc.property(steps, fc.constantFrom(1, 300, 1 << 20), async (schedule, unsentBytesPause) => {
         const { received, changeCounters } = await run(schedule, unsentBytesPause);
         checkOrder(received, changeCounters);
         expect(changeCounters).toHaveLength(schedule.filter((one) => one === 'set' || one === 'native').length);

@@ -2,7 +2,7 @@
 // The snapshot and the log must give the same state as the model's final tree does.
 import type { ImportedStat } from '@zkl/state-machine';
 import { OPEN_ACL, ZXID_ZERO, type Acl, type Zxid } from '@zkl/wire';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { newStat } from './data-tree.js';
 import { encodeLog, encodeSnapshot, memoryFile, TIME_MS, txn, zxid } from '../testing/test-snapshots-and-logs.js';
@@ -107,7 +107,7 @@ it('a fuzzy snapshot and the log give the final tree', async () => {
   const transactions = (maxLength: number) => fc.array(fc.array(step, { maxLength: 3 }), { maxLength, size: 'max' });
   const gaps = fc.array(transactions(10), { minLength: PATHS.length + 3, maxLength: PATHS.length + 3 });
   let fuzzyRuns = 0;
-  const property = fc.asyncProperty(transactions(30), gaps, async (before, during) => {
+  const property = fc.property(transactions(30), gaps, async (before, during) => {
     const model = new Model();
     const pending = [...during];
     const advance = (): void => pending.pop()?.forEach((steps) => model.apply(steps));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { assignPartitions, candidatesOf, type Assignment } from './assignor.js';
 
@@ -40,7 +40,7 @@ function fewestRevoked(owners: readonly number[], workers: number): number {
 }
 
 describe('workers that accept the same partitions', () => {
-  it('get a balanced assignment, and exhaustive search finds none that revokes fewer', () => {
+  it('get a balanced assignment, and exhaustive search finds none that revokes fewer', async () => {
     const previousOwners = fc.array(fc.nat(4), { minLength: 1, maxLength: 7, size: 'max' });
     const property = fc.property(previousOwners, fc.integer({ min: 1, max: 4 }), (owners, workers) => {
       const before = assignmentOf(owners);
@@ -49,33 +49,40 @@ describe('workers that accept the same partitions', () => {
       expect(spread(countsOf(after))).toBeLessThanOrEqual(1);
       expect(revoked(before, after)).toBe(fewestRevoked(owners, workers));
     });
-    fc.assert(property, SAMPLE);
+    await fc.assert(property, SAMPLE);
   });
 
-  it('meet the lower bound on revocations through any joins, leaves and changes of the count', { tags: 'slow' }, () => {
-    const step = fc.tuple(fc.subarray(range(20), { minLength: 1 }), fc.integer({ min: 1, max: 200 }));
-    const property = fc.property(fc.array(step, { minLength: 2, maxLength: 6 }), (steps) => {
-      let before: Assignment = new Map();
-      for (const [workers, count] of steps) {
-        before = new Map([...before].map(([worker, names]) => [worker, names.filter((name) => Number(name) < count)]));
-        const after = assignPartitions(alike(workers, count), before);
-        // A balanced assignment gives each worker `share`, and `count % workers` of them one more.
-        // So each worker must lose what it has above `share`, and only that many can lose one less.
-        const share = Math.floor(count / workers.length);
-        const excess = workers.map((worker) => (before.get(worker)?.length ?? 0) - share).filter((n) => n > 0);
-        const bound = excess.reduce((sum, n) => sum + n, 0) - Math.min(excess.length, count % workers.length);
-        expect(revoked(before, after)).toBe(bound);
-        expect(allOf(after)).toEqual(range(count).sort());
-        expect(spread(countsOf(after))).toBeLessThanOrEqual(1);
-        before = after;
-      }
-    });
-    fc.assert(property, SAMPLE);
-  });
+  it(
+    'meet the lower bound on revocations through any joins, leaves and changes of the count',
+    { tags: 'slow' },
+    async () => {
+      const step = fc.tuple(fc.subarray(range(20), { minLength: 1 }), fc.integer({ min: 1, max: 200 }));
+      const property = fc.property(fc.array(step, { minLength: 2, maxLength: 6 }), (steps) => {
+        let before: Assignment = new Map();
+        for (const [workers, count] of steps) {
+          before = new Map(
+            [...before].map(([worker, names]) => [worker, names.filter((name) => Number(name) < count)]),
+          );
+          const after = assignPartitions(alike(workers, count), before);
+          // A balanced assignment gives each worker `share`, and `count % workers` of them one
+          // more. So each worker must lose what it has above `share`, and only that many can lose
+          // one less.
+          const share = Math.floor(count / workers.length);
+          const excess = workers.map((worker) => (before.get(worker)?.length ?? 0) - share).filter((n) => n > 0);
+          const bound = excess.reduce((sum, n) => sum + n, 0) - Math.min(excess.length, count % workers.length);
+          expect(revoked(before, after)).toBe(bound);
+          expect(allOf(after)).toEqual(range(count).sort());
+          expect(spread(countsOf(after))).toBeLessThanOrEqual(1);
+          before = after;
+        }
+      });
+      await fc.assert(property, SAMPLE);
+    },
+  );
 });
 
 describe('workers that accept different partitions', () => {
-  it('get a stable assignment that no single move improves, from any previous assignment', () => {
+  it('get a stable assignment that no single move improves, from any previous assignment', async () => {
     const lists = fc.array(fc.subarray(range(12)), { maxLength: 6 });
     const previous = fc.array(fc.array(fc.constantFrom(...range(14))), { maxLength: 8 });
     const property = fc.property(lists, previous, (accepted, owned) => {
@@ -89,7 +96,7 @@ describe('workers that accept different partitions', () => {
       }
       expect(assignPartitions(workers, after)).toEqual(after);
     });
-    fc.assert(property, SAMPLE);
+    await fc.assert(property, SAMPLE);
   });
 });
 

@@ -42,7 +42,7 @@ it('ends a stream whose connection falls silent after GOAWAY', async () => {
 it.for(['ended', 'garbled', 'cancelled', 'destroyed'])(
   'leaves the callback of nghttp2 before it closes a stream that is %s',
   async (how) => {
-    const server = createServer().on('stream', (stream) => {
+    const server = createServer().on('stream', (stream: http2.ServerHttp2Stream) => {
       stream.on('error', () => undefined);
       stream.respond({ ':status': 200, 'content-type': 'application/grpc', 'grpc-status': '0' });
       stream.end(Uint8Array.of(how === 'garbled' ? 1 : 0, 0, 0, 0, 0));

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { connect, createServer } from 'node:http2';
+import { connect, createServer, type ServerHttp2Stream } from 'node:http2';
 import { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { expect, it } from 'vitest';
@@ -36,7 +36,7 @@ function pair(): [End, End] {
 it('lets an HTTP/2 session write while its connection ends', async () => {
   const [near, far] = pair();
   const server = createServer();
-  server.on('stream', (answer) => {
+  server.on('stream', (answer: ServerHttp2Stream) => {
     answer.on('error', () => undefined);
     answer.respond();
   });

@@ -1,4 +1,4 @@
-import { type ConnectOpts, Socket, type SocketConstructorOpts } from 'node:net';
+import { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 
 /**
@@ -10,7 +10,7 @@ export interface DialedConnection {
   write(chunk: Uint8Array): boolean;
   end(): unknown;
   destroy(error?: Error): unknown;
-  on(event: string, listener: (...told: never[]) => void): unknown;
+  on(event: string, listener: () => void): unknown;
 }
 
 /**
@@ -37,9 +37,7 @@ export function makeSocket(): Socket {
     socket.emit('data', Buffer.from(from.subarray(0, bytes)));
     return true;
   };
-  // The constructor accepts `onread`, although the type definitions list it only for `connect`.
-  const options: SocketConstructorOpts & ConnectOpts = { onread: { buffer, callback } };
-  const socket = new Socket(options);
+  const socket = new Socket({ onread: { buffer, callback } });
   return socket;
 }
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ChangeFeed, ENTRIES_MAX, PARENTS_MAX, RATE_WINDOW_MS } from './change-feed.js';
 import { previewChange, previewValue } from '../value/value-preview.js';
@@ -61,13 +61,13 @@ describe('ChangeFeed', () => {
 });
 
 describe('a preview', () => {
-  it('is one short line without control characters, and never takes text for binary data', () => {
+  it('is one short line without control characters, and never takes text for binary data', async () => {
     const text = fc.string({
       unit: fc.constantFrom('a', 'é', '😀', '\n', '\r', '\u202e', '\u001b'),
       maxLength: 300,
       size: 'max',
     });
-    fc.assert(
+    await fc.assert(
       fc.property(text, text, text, (common, before, after) => {
         for (const preview of Object.values(previewChange(encode(common + before), encode(common + after)))) {
           expect(preview).not.toMatch(/[\p{Cc}\u202e]|0x/u);

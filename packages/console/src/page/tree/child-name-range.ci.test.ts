@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { covers, updateRange, type NameRange } from './child-name-range.js';
 
@@ -6,9 +6,9 @@ const name = fc.string({ unit: fc.constantFrom('a', 'b', 'é', '\ud7ff', '\uf900
 const byBytes = (a: string, b: string): number => Buffer.compare(Buffer.from(a), Buffer.from(b));
 
 describe('updateRange', () => {
-  it('holds exactly the existing names that the range covers, in the order of the servers', () => {
+  it('holds exactly the existing names that the range covers, in the order of the servers', async () => {
     const batches = fc.array(fc.array(fc.tuple(name, fc.boolean())));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.option(name, { nil: '' }), batches, fc.integer({ min: 1, max: 20 }), (from, all, namesMax) => {
         const existing = new Set<string>();
         let range: NameRange = { from, to: undefined, names: [] };

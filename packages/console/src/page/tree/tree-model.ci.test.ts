@@ -1,5 +1,5 @@
 import { NoNodeError, type Client, type WatchEvent } from '@zkl/client-sdk/web';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { childOf, nameOf, parentOf } from '../znode-paths.js';
 import { TreeModel } from './tree-model.js';
@@ -91,7 +91,7 @@ describe('TreeModel', () => {
       { minLength: 6 },
     );
     await fc.assert(
-      fc.asyncProperty(paths, paths, async (initial, later) => {
+      fc.property(paths, paths, async (initial, later) => {
         const server = serverWith(...new Set(initial));
         const pending = [...later];
         server.beforeRead = () => pending.splice(0, 3).forEach((path) => server.toggle(path));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { childOf } from '../znode-paths.js';
 import { keyAction } from './keyboard-navigation.js';
@@ -18,11 +18,11 @@ function listing(
 const keysOf = (rows: TreeRows): string[] => Array.from({ length: rows.count }, (_, index) => rows.at(index)!.key);
 
 describe('TreeRows', () => {
-  it('equals a depth-first walk, and finds each of its rows', () => {
+  it('equals a depth-first walk, and finds each of its rows', async () => {
     const name = fc.constantFrom('a', 'a-', 'ab', 'B', 'c');
     const path = fc.array(name, { maxLength: 2 }).map((names) => `/${names.join('/')}`);
     const lists = fc.array(fc.tuple(path, fc.uniqueArray(name)), { minLength: 5, maxLength: 30 });
-    fc.assert(
+    await fc.assert(
       fc.property(lists, fc.constantFrom('', 'b', '-'), (entries, filter) => {
         const listings = new Map(entries.map(([parent, names]) => [parent, listing(names.toSorted())]));
         const walk = (parent: string): string[] =>

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { HEIGHT_MAX_PX, offsetToReveal, rowWindow, scrollTopAt } from './virtual-list-geometry.js';
 
@@ -9,8 +9,8 @@ const size = fc.record({
 });
 
 describe('a virtual list', () => {
-  it('renders few rows, which fill the viewport, in an element of limited height', () => {
-    fc.assert(
+  it('renders few rows, which fill the viewport, in an element of limited height', async () => {
+    await fc.assert(
       fc.property(size, fc.nat(HEIGHT_MAX_PX), (list, wanted) => {
         const { start, end, topPx, heightPx } = rowWindow(list, wanted);
         const scrollTop = Math.max(0, Math.min(wanted, heightPx - list.viewportPx));
@@ -24,8 +24,8 @@ describe('a virtual list', () => {
     );
   });
 
-  it('can scroll to every row, also beyond the maximum height', () => {
-    fc.assert(
+  it('can scroll to every row, also beyond the maximum height', async () => {
+    await fc.assert(
       fc.property(size, fc.nat(), fc.nat(HEIGHT_MAX_PX), (list, number, scrollTop) => {
         const index = number % list.count;
         const target = offsetToReveal(list, rowWindow(list, scrollTop).offsetPx, index);

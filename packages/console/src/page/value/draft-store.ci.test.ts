@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { DraftStore } from './draft-store.js';
 
@@ -19,12 +19,12 @@ function storageOf(charactersMax = Infinity) {
 }
 
 describe('DraftStore', () => {
-  it('gives a draft back after a reload', () => {
+  it('gives a draft back after a reload', async () => {
     const draft = fc.record({
       text: fc.string({ unit: 'binary' }),
       baseMzxid: fc.option(fc.bigInt(0n, 2n ** 63n), { nil: undefined }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(draft, (one) => {
         const storage = storageOf();
         new DraftStore(storage, 'one ').set('/a b', one);

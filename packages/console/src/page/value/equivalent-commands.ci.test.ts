@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { execFileSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
 import { shellQuote } from '../../texts/shell-quote.js';
@@ -7,9 +7,9 @@ import { parseQuota, parseTtl } from './form-numbers.js';
 import { encodeText } from './value-text.js';
 
 describe('shellQuote', () => {
-  it('passes any word through a shell, and shows only visible characters', { tags: 'posix' }, () => {
+  it('passes any word through a shell, and shows only visible characters', { tags: 'posix' }, async () => {
     const unit = fc.constantFrom(...'a1/ \'"\\$`*?~#%!&;|<>(){}[]=-é\t\u202e\u200b\u2028\ufeff');
-    const words = fc.sample(fc.string({ unit }), 150);
+    const words = await fc.sample(fc.string({ unit }), { numRuns: 150 });
     const line = words.map(shellQuote).join(' ');
     expect(line).not.toMatch(/[\t\u202e\u200b\u2028\ufeff]/);
     expect(execFileSync('sh', ['-c', `printf '%s\\n' ${line}`], { encoding: 'utf8' })).toBe(`${words.join('\n')}\n`);

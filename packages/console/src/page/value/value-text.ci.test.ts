@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { diffSides, HEX_BYTES_MAX, hexDump } from './hex-and-diff-text.js';
 import { indentJson } from './indent-json.js';
@@ -19,8 +19,8 @@ const awkwardText = fc.string({
 const anyBytes = fc.oneof(awkwardText.map(encodeText), fc.uint8Array());
 
 describe('the text of a value', () => {
-  it('gives the same bytes back, or is no text', () => {
-    fc.assert(
+  it('gives the same bytes back, or is no text', async () => {
+    await fc.assert(
       fc.property(anyBytes, (data) => {
         const text = decodeText(data);
         expect(text === undefined).toBe(!Buffer.from(Buffer.from(data).toString()).equals(data));
@@ -35,8 +35,8 @@ describe('the text of a value', () => {
     expect(['a\r\nb\r\n', 'a\r\nb\n', 'a\rb', 'a'].map(usesCrlf)).toEqual([true, false, false, false]);
   });
 
-  it('is replaced by the smallest edit', () => {
-    fc.assert(
+  it('is replaced by the smallest edit', async () => {
+    await fc.assert(
       fc.property(awkwardText, awkwardText, (before, after) => {
         const { from, to, insert } = replacement(before, after);
         expect(before.slice(0, from) + insert + before.slice(to)).toBe(after);
@@ -63,9 +63,10 @@ describe('the text of a value', () => {
 });
 
 describe('indentJson', () => {
-  it('gives the layout of JSON.stringify', () => {
-    fc.assert(
-      fc.property(fc.jsonValue({ stringUnit: 'binary', maxDepth: 4 }), fc.constantFrom(0, 4, '\t'), (value, space) => {
+  it('gives the layout of JSON.stringify', async () => {
+    const values = fc.jsonValue({ stringUnit: 'binary', maxDepth: 5, depthSize: 'max' });
+    await fc.assert(
+      fc.property(values, fc.constantFrom(0, 4, '\t'), (value, space) => {
         expect(indentJson(JSON.stringify(value, null, space))).toBe(JSON.stringify(value, null, 2));
       }),
     );
@@ -85,8 +86,8 @@ describe('indentJson', () => {
 });
 
 describe('a diff', () => {
-  it('shows a difference whenever the bytes differ, and no control character', () => {
-    fc.assert(
+  it('shows a difference whenever the bytes differ, and no control character', async () => {
+    await fc.assert(
       fc.property(anyBytes, anyBytes, (before, after) => {
         const sides = diffSides(before, after, false);
         expect(sides.before === sides.after).toBe(equalData(before, after));

@@ -184,7 +184,7 @@ export class SharedPort {
     // call it only for streams that the gRPC fast path declines.
     const makeRequest = this.#http2.listeners('stream') as StreamListener[];
     this.#http2.removeAllListeners('stream');
-    this.#http2.on('stream', (stream, headers, ...rest) => {
+    this.#http2.on('stream', (stream: ServerHttp2Stream, headers: IncomingHttpHeaders, ...rest: [number, string[]]) => {
       // This event comes one tick after the headers, so the client may have cancelled the call. Its
       // `close` event may be over too, and `respond` would throw.
       if (stream.closed || stream.destroyed) return void stream.on('error', () => undefined).destroy();

@@ -33,7 +33,8 @@ export function headerOf(context: HandlerContext, name: string): string {
  * `AbortController`, which would cost more CPU time than the rest of a call.
  */
 export type RpcContext = Pick<HandlerContext, 'timeoutMs' | 'method'> & {
-  readonly signal: Pick<AbortSignal, 'aborted' | 'reason' | 'addEventListener' | 'removeEventListener'>;
+  readonly signal: Pick<AbortSignal, 'aborted' | 'reason'> &
+    Pick<Cancellation, 'addEventListener' | 'removeEventListener'>;
 };
 
 /**

@@ -1,7 +1,7 @@
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { AttachResponseSchema, ChangeType, WatchBatchSchema, WatchResponseSchema } from '@zkl/protocol';
 import { FRAME_HEAD_BYTES } from '@zkl/wire';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { EncodedBatch } from '../../coordination/watch/shared-events.js';
 import { decodeBatch } from '../../testing/test-tree.js';
@@ -22,9 +22,9 @@ function batchOf(events: readonly { path: string }[]): EncodedBatch {
   return { body: toBinary(WatchBatchSchema, message) };
 }
 
-it('makes the bytes that the schema makes', () => {
+it('makes the bytes that the schema makes', async () => {
   const step = fc.array(fc.record({ batches: fc.array(batch, { maxLength: 3 }), ids }), { maxLength: 3 });
-  fc.assert(
+  await fc.assert(
     fc.property(step, fc.uint8Array(), (all, replies) => {
       const events = all.flatMap((one) => one.batches.map((encoded) => decodeBatch(encoded, one.ids)));
       const expected = frameOf(toBinary(AttachResponseSchema, create(AttachResponseSchema, { events, replies })));
@@ -34,8 +34,8 @@ it('makes the bytes that the schema makes', () => {
   );
 });
 
-it('makes the same frame of a batch in one part and in two, for one stream after another', () => {
-  fc.assert(
+it('makes the same frame of a batch in one part and in two, for one stream after another', async () => {
+  await fc.assert(
     fc.property(batch, fc.array(ids, { minLength: 1, maxLength: 4 }), (one, idLists) => {
       for (const own of idLists) {
         const expected = eventsFrame([{ batches: [one], ids: own }]);

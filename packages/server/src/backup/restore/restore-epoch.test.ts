@@ -1,12 +1,12 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { hasClockGrown, restoreEpoch } from './restore-epoch.js';
 
 const WEEK_MS = 7 * 86_400_000;
 
-it('starts a later restore of the same week above every epoch of the earlier one', () => {
+it('starts a later restore of the same week above every epoch of the earlier one', async () => {
   const known = fc.integer({ min: 1, max: 5_000 });
-  fc.assert(
+  await fc.assert(
     fc.property(known, known, fc.nat(5_000), fc.nat(WEEK_MS / 2), fc.nat(9_000), (one, other, week, ms, elections) => {
       const firstMs = week * WEEK_MS + ms;
       const second = restoreEpoch(other, firstMs + (elections + 1) * 10_000);
@@ -15,11 +15,11 @@ it('starts a later restore of the same week above every epoch of the earlier one
   );
 });
 
-it('says that the clock has grown only if no restore since has a later epoch', () => {
+it('says that the clock has grown only if no restore since has a later epoch', async () => {
   const time = fc.integer({ min: 0, max: 3 * WEEK_MS });
-  fc.assert(
-    fc.property(time, time, time, (...times) => {
-      const [sourceMs, unseenMs, nowMs] = times.sort((a, b) => a - b);
+  await fc.assert(
+    fc.property(time, time, time, (first, second, third) => {
+      const [sourceMs, unseenMs, nowMs] = [first, second, third].sort((a, b) => a - b) as [number, number, number];
       return !hasClockGrown(sourceMs, nowMs) || restoreEpoch(1, nowMs) >= restoreEpoch(1, unseenMs);
     }),
   );
@@ -35,8 +35,8 @@ it.each([
   expect(hasClockGrown(Date.parse(since), Date.parse(now))).toBe(expected);
 });
 
-it('skips at least 65,536 epochs at any time', () => {
-  fc.assert(fc.property(fc.nat(), fc.nat(), (known, nowMs) => restoreEpoch(known, nowMs) >= known + 65_536));
+it('skips at least 65,536 epochs at any time', async () => {
+  await fc.assert(fc.property(fc.nat(), fc.nat(), (known, nowMs) => restoreEpoch(known, nowMs) >= known + 65_536));
 });
 
 it('keeps fencing tokens within 53 bits for 15 restores', () => {

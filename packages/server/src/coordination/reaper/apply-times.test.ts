@@ -1,18 +1,18 @@
 import { sample } from '@zkl/dev-tools/sample';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ApplyTimes, type TimelinePoint } from './apply-times.js';
 
 const at = (counter: number) => ({ epoch: 1, counter });
 
 describe('a timeline', () => {
-  it('says how old a write is at least: never more than the truth, and less by 25 ms or a thousandth at most', () => {
+  it('says how old a write is at least: never more than the truth, and less by 25 ms or a thousandth at most', async () => {
     const pauseMs = fc.oneof(
       { weight: 6, arbitrary: fc.integer({ min: 0, max: 900 }) },
       { weight: 3, arbitrary: fc.integer({ min: 1_000, max: 60_000 }) },
       { weight: 1, arbitrary: fc.integer({ min: 3_600_000, max: 86_400_000 }) },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(pauseMs, { minLength: 50, maxLength: 300, size: 'max' }), (pauses) => {
         const timeline = new ApplyTimes();
         const truth: number[] = [];
@@ -52,9 +52,9 @@ describe('a timeline', () => {
     expect(timeline.ageMs(at(5), 5_000)).toBe(0);
   });
 
-  it('learns from others what is older than it knew, and forgets nothing', () => {
+  it('learns from others what is older than it knew, and forgets nothing', async () => {
     const points = fc.uniqueArray(fc.integer({ min: 1, max: 40 }), { minLength: 1, maxLength: 12 }).map(inOrder);
-    fc.assert(
+    await fc.assert(
       fc.property(points, points, (own, others) => {
         const timeline = new ApplyTimes();
         timeline.learn(own);

@@ -1,6 +1,6 @@
 import { ZnodeStateMachine } from '@zkl/state-machine';
 import { CREATE_MODES, decodeCommand, encodeCommand, type Command, type CommandTags, type Result } from '@zkl/wire';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Failure } from '../../base/errors/request-failure.js';
 import type { Permit } from '../../security/auth/permit.js';
@@ -105,7 +105,7 @@ describe.each([2, 3])('at feature level %i', (level) => {
   });
 });
 
-it('gives the same results and the same state below feature level 3 as at it', { tags: 'slow' }, () => {
+it('gives the same results and the same state below feature level 3 as at it', { tags: 'slow' }, async () => {
   const path = fc
     .array(fc.constantFrom('a', 'a', 'a', 'b', 'b', 'é'), { minLength: 1, maxLength: 4 })
     .map((names) => `/${names.join('/')}`);
@@ -126,7 +126,7 @@ it('gives the same results and the same state below feature level 3 as at it', {
     fc.record({ kind: fc.constant('setQuota' as const), path, quota }),
     fc.record({ kind: fc.constant('deleteRecursive' as const), path, expectedVersion: fc.constant(-1) }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(command, { maxLength: 40, size: 'max' }), (commands) => {
       const [below, at] = [new Replica(2), new Replica(3)];
       for (const one of commands) {

@@ -1,7 +1,7 @@
 import { create, toBinary } from '@bufbuild/protobuf';
 import { ChangeType, WatchBatchSchema } from '@zkl/protocol';
 import { ByteWriter } from '@zkl/wire';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { zxidToBigint } from '../../base/zxid-codec.js';
 import { writeBatchZxid, writeEvent } from './event-codec.js';
@@ -35,8 +35,8 @@ const change = fc.record({
   }),
 });
 
-it('encodes a batch byte for byte as the schema does', () => {
-  fc.assert(
+it('encodes a batch byte for byte as the schema does', async () => {
+  await fc.assert(
     fc.property(zxid, change, fc.nat(FLAG_DATA | FLAG_STAT | FLAG_PREVIOUS), (at, one, flags) => {
       const out = new ByteWriter();
       writeBatchZxid(at, out);

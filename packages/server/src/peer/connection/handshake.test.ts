@@ -1,7 +1,7 @@
 // @module-tag stepped-clock
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo } from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, describe, expect, it } from 'vitest';
 import { PEER_MAGIC } from '../frames/peer-magic.js';
 import { dialPeer, type Dialled } from './dial.js';
@@ -170,7 +170,7 @@ describe('a bad start', () => {
     const reader = new FrameReader(1 << 20);
     const frames: Buffer[] = [];
     socket.on('error', () => undefined);
-    socket.on('data', (piece) => {
+    socket.on('data', (piece: Buffer) => {
       reader.push(piece);
       for (let frame = reader.next(); frame !== undefined; frame = reader.next()) {
         frames.push(frame);
@@ -257,7 +257,9 @@ describe('a bad start', () => {
 
   it('of random bytes never disturbs the server', { tags: 'slow' }, async () => {
     const cluster = await open({ handshakeTimeoutMs: 200, probeTimeoutMs: 50 });
-    const bytes = fc.sample(fc.oneof(fc.uint8Array({ maxLength: 400 }), damagedHello(helloFrame())), 150);
+    const bytes = await fc.sample(fc.oneof(fc.uint8Array({ maxLength: 400 }), damagedHello(helloFrame())), {
+      numRuns: 150,
+    });
     await Promise.all(bytes.map((each) => send(cluster, each)));
     await dial(cluster, identity());
   });
@@ -272,7 +274,7 @@ describe('a bad start', () => {
 });
 
 describe('the frames of the handshake', () => {
-  it('come out as they went in', () => {
+  it('come out as they went in', async () => {
     const bytes = (length: number): fc.Arbitrary<Buffer> =>
       fc.uint8Array({ minLength: length, maxLength: length }).map((each) => Buffer.from(each));
     const id = fc.integer({ min: 0, max: 65_535 });
@@ -294,7 +296,7 @@ describe('the frames of the handshake', () => {
       nonce: bytes(32),
       purpose,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(hello, (one) => {
         const cursor = new FrameCursor(encodeHello(one).frame.subarray(4));
         expect(decodeHello(cursor, decodeHelloVersions(cursor))).toEqual(one);

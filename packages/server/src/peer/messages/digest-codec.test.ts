@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { FrameCursor } from '../frames/frame-cursor.js';
 import { FrameReader } from '../frames/frame-reader.js';
@@ -32,8 +32,8 @@ function framesOf(words: readonly DigestMessage[]): Buffer[] {
 }
 
 describe('words about states', () => {
-  it('are read as they were written', () => {
-    fc.assert(
+  it('are read as they were written', async () => {
+    await fc.assert(
       fc.property(fc.array(word, { minLength: 1, maxLength: 5 }), (words) => {
         expect(framesOf(words).map((frame) => decodeDigestMessage(new FrameCursor(frame)))).toEqual(words);
       }),

@@ -1,5 +1,5 @@
 import { sample } from '@zkl/dev-tools/sample';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Block, Message, Zxid } from '@zkl/consensus';
 import { describe, expect, it } from 'vitest';
 import { decodeForwardReplies, decodeForwards, encodeForwardReplies, encodeForwards } from './forward-codec.js';
@@ -123,12 +123,12 @@ function withoutRecords(one: Message | undefined): unknown {
 }
 
 describe('messages as frames', () => {
-  it('come out as they went in, however they are cut', () => {
+  it('come out as they went in, however they are cut', async () => {
     const pieces = fc.array(fc.oneof(fc.integer({ min: 1, max: 12 }), fc.integer({ min: 1, max: 9_000 })), {
       minLength: 3,
       maxLength: 8,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(message, { maxLength: 8 }), pieces, (messages, lengths) => {
         const decoded = framesOf(bytesOf(messages), lengths).map((frame) => decodeMessage(new FrameCursor(frame)));
         expect(decoded.map(withoutRecords)).toEqual(messages.map(withoutRecords));
@@ -137,8 +137,8 @@ describe('messages as frames', () => {
     );
   });
 
-  it('are never delivered when any one bit is wrong', () => {
-    fc.assert(
+  it('are never delivered when any one bit is wrong', async () => {
+    await fc.assert(
       fc.property(message, fc.nat(), (one, place) => {
         const bytes = bytesOf([one]);
         const bit = place % (bytes.length * 8);
@@ -155,17 +155,17 @@ describe('messages as frames', () => {
     );
   });
 
-  it('of any other bytes end in a typed error', () => {
+  it('of any other bytes end in a typed error', async () => {
     const framed = fc.uint8Array({ minLength: 5, maxLength: 300 }).map((body) => Buffer.from(body));
-    fc.assert(
+    await fc.assert(
       fc.property(framed, (body) => {
         expect(() => decodeMessage(new FrameCursor(body))).toThrow(PeerError);
       }),
     );
   });
 
-  it('of a peer that lies, with a right checksum, decode or end in a typed error', () => {
-    fc.assert(
+  it('of a peer that lies, with a right checksum, decode or end in a typed error', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 16, max: 33 }), fc.uint8Array({ maxLength: 120 }), (kind, fields) => {
         const writer = new FrameWriter();
         // Of an append only the head is under the checksum.
@@ -204,10 +204,10 @@ describe('messages as frames', () => {
 });
 
 describe('forwarded writes as frames', () => {
-  it('come out as they went in', () => {
+  it('come out as they went in', async () => {
     const requests = fc.array(fc.record({ request: u32, operation: fc.uint8Array() }));
     const answers = fc.array(fc.record({ request: u32, reply }));
-    fc.assert(
+    await fc.assert(
       fc.property(requests, answers, (asked, answered) => {
         const writer = new FrameWriter();
         encodeForwards(writer, asked);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { nextStep, type LevelView, type MemberLevel } from './plan-next-step.js';
 
@@ -50,7 +50,7 @@ describe('the way to the next level', () => {
     expect(nextStep(view({ others: [], own: { levelMax: 1, prepared: 1 } }))).toEqual({ kind: 'raise' });
   });
 
-  it('raises only when every member is here and prepared', () => {
+  it('raises only when every member is here and prepared', async () => {
     const level = fc.nat(2);
     const others = fc.array(
       fc.record({ id: fc.nat(), connected: fc.boolean(), release: fc.string(), levelMax: level, prepared: level }),
@@ -64,7 +64,7 @@ describe('the way to the next level', () => {
       hasUuid: fc.boolean(),
       leftMs: fc.nat(1),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(any, (state) => {
         if (nextStep(state).kind !== 'raise') return;
         const { target, own, hasUuid } = state;

@@ -1,4 +1,4 @@
-import { createHash, createPublicKey, type JsonWebKey } from 'node:crypto';
+import { createHash, createPublicKey } from 'node:crypto';
 import { z } from 'zod';
 import { readTextFileSync } from '../../base/files/read-text-file.js';
 import { ServerError } from '../../base/errors/server-error.js';
@@ -81,7 +81,7 @@ function toSigningKey(jwk: Record<string, unknown>): SigningKey | string {
   if (use === 'enc') return FOR_ENCRYPTION;
   if (use !== 'sig') return 'has a "use" other than "sig"';
   if (!Array.isArray(operations) || !operations.includes('verify')) return 'lacks "verify" in "key_ops"';
-  const key = attempt(() => createPublicKey({ key: jwk as JsonWebKey, format: 'jwk' }));
+  const key = attempt(() => createPublicKey({ key: jwk, format: 'jwk' }));
   const bare = attempt(() => key?.export({ format: 'jwk' }));
   const algorithms = ALGORITHMS_BY_KIND.get(bare?.crv ?? bare?.kty ?? '');
   if (key === undefined || algorithms === undefined)

@@ -1,6 +1,6 @@
 import * as wire from '@zkl/wire';
 import { KIND_CREATE_WITH_CONTAINERS, KIND_KEEPS_QUOTAS, KIND_PUT_WITH_TTL } from '@zkl/wire/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { resolveOptions } from '../../options/resolve-options.js';
 import { Caller } from './caller.js';
@@ -136,7 +136,7 @@ grants: [{ to: outer, path: /a, allow: read }, { to: all, path: /all, allow: wri
 });
 
 describe('grants', () => {
-  it('cover their path and all below it, and show that their ancestors exist', { tags: 'slow' }, () => {
+  it('cover their path and all below it, and show that their ancestors exist', { tags: 'slow' }, async () => {
     const paths = fc.array(fc.constantFrom('a', 'ab', 'é'), { maxLength: 4 }).map((names) => `/${names.join('/')}`);
     const covers = (top: string, path: string) => top === '/' || `${path}/`.startsWith(`${top}/`);
     const given = fc.array(fc.record({ path: paths, right: fc.constantFrom(...PATH_RIGHT_NAMES) }), { maxLength: 4 });
@@ -163,7 +163,7 @@ describe('grants', () => {
       expect(caller.meets('any grant')).toBe(grants.length > 0);
       expect(caller.meets('write somewhere')).toBe(grants.some(({ right }) => right !== 'read'));
     });
-    fc.assert(property, { numRuns: 2_000 });
+    await fc.assert(property, { numRuns: 2_000 });
   });
 
   it('do not cover a longer name that has the same prefix and the same hash', () => {
