@@ -86,8 +86,9 @@ async function tryClientTarball(manager: Manager, tarball: string, registry: Reg
 
 async function tryTarballs(manager: Manager, locations: Readonly<Record<string, string>>): Promise<void> {
   const project = newProject('the tarballs of all packages', manager);
-  const field = { npm: undefined, pnpm: 'pnpm.overrides', yarn: 'resolutions' }[manager];
-  if (field !== undefined) await project.run('npm', 'pkg', 'set', '--json', `${field}=${JSON.stringify(locations)}`);
+  const json = JSON.stringify(locations);
+  if (manager === 'yarn') await project.run('npm', 'pkg', 'set', '--json', `resolutions=${json}`);
+  if (manager === 'pnpm') await project.run('pnpm', 'config', 'set', '--location=project', '--json', 'overrides', json);
   if (!(await install(project, ...Object.values(locations)))) return;
   await useLibraries(project);
   await useCommands(project);

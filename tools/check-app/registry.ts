@@ -57,6 +57,9 @@ export async function startRegistry(directory: string): Promise<Registry> {
     publishOptions: [`--registry=${url}`, `--@zkl:registry=${url}`, `--//${address}/:_authToken=none`, '--tag=latest'],
     env: {
       npm_config_registry: url,
+      pnpm_config_registry: url,
+      // By default, pnpm avoids a version that was published less than a day ago.
+      pnpm_config_minimum_release_age: '0',
       YARN_REGISTRY: url,
       // npx would reuse the same version from an earlier run.
       npm_config_cache: join(directory, 'npm-cache'),

@@ -14,7 +14,7 @@ export type Manager = keyof typeof ADD_COMMANDS;
 /** Installed on demand, so that neither `npm ci` nor a git install waits for them. */
 const TOOLS = {
   verdaccio: '6.10.4',
-  pnpm: '10',
+  pnpm: '12',
   yarn: '1',
 };
 const TOOLS_DIRECTORY = resolve('node_modules/.cache/check-app');
