@@ -1,12 +1,12 @@
 import { checkSetupArguments } from '../../base/options/call-arguments.js';
 import { badArguments, onlyKnown, describeValue, integerOption } from '../../base/options/validate.js';
 import { requireExpression, type ScheduleOptions } from './job-settings.js';
+import { SEARCH_END_YEAR } from './cron/parsed-cron.js';
 import { timetableOf } from './cron/timetable.js';
 
 /** The search blocks the event loop, which this keeps short. */
 export const PREVIEW_COUNT_MAX = 100;
-/** The start of the year 3000, in which croner's search for an expression without years ends. */
-const AFTER_MS_MAX = Date.UTC(3000, 0);
+const AFTER_MS_MAX = Date.UTC(SEARCH_END_YEAR, 0);
 
 /** Options of {@link previewSchedule}. */
 export interface PreviewOptions extends Pick<ScheduleOptions, 'cron' | 'timeZone'> {

@@ -6,6 +6,12 @@ import { splitCron, withExplicitRanges } from './cron-fields.js';
 /** No zone's clocks had shown this time when 1970 began in UTC. */
 const SAMPLE_FROM_MS = 2 * 86_400_000;
 
+/**
+ * The search for an expression without years ends with the start of this year. croner would go on
+ * until 10000, and block the event loop eight times as long for one that never matches.
+ */
+export const SEARCH_END_YEAR = 3000;
+
 /** One for each job that the default limits allow. */
 const expressions = new BoundedCache<ParsedCron>(10_000);
 /** croner gives each pattern 80 KB for a table of 10,000 years. Equal fields share a small one. */
@@ -31,10 +37,13 @@ export class ParsedCron {
     const explicit = withExplicitRanges(cron);
     const pattern = new CronPattern(explicit);
     const { second = '', minute = '', hour = '', year = '' } = splitCron(explicit) ?? {};
-    this.#pattern = Object.assign(pattern, { year: yearTables.get(year, () => new Uint8Array(pattern.year)) });
+    this.namesYears = !pattern.starYear;
+    const years = yearTables.get(year, () =>
+      new Uint8Array(pattern.year).fill(0, this.namesYears ? Infinity : SEARCH_END_YEAR),
+    );
+    this.#pattern = Object.assign(pattern, { year: years, starYear: false });
     for (const field of FIELDS) pattern[field] = fieldTables.get(pattern[field].join(), () => pattern[field]);
     this.isInterval = /[*?]/.test(second + minute + hour) || pattern.hour.every(Boolean);
-    this.namesYears = !pattern.starYear;
     this.sampleWallMs = this.wallTimeAfter(SAMPLE_FROM_MS);
   }
 
