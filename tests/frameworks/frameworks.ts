@@ -120,9 +120,10 @@ const nest: Framework = {
   name: 'NestJS',
   dependencies: {
     ...TYPESCRIPT,
-    '@nestjs/common': '12.9.0',
-    '@nestjs/core': '12.9.0',
-    '@nestjs/platform-express': '12.9.0',
+    // The older of the two supported versions. The tests of the adapter run on the newer one.
+    '@nestjs/common': '11.2.16',
+    '@nestjs/core': '11.2.16',
+    '@nestjs/platform-express': '11.2.16',
     'reflect-metadata': '0.2.2',
     rxjs: '7.8.2',
   },

@@ -1,10 +1,10 @@
 import type { OnApplicationBootstrap, OnModuleDestroy } from '@nestjs/common';
-import type { DiscoveryService } from '@nestjs/core';
+import type { DiscoveryService, ModuleRef } from '@nestjs/core';
 import { schedule, type Client, type ScheduledJob } from '@zkl/client-sdk';
 import { diagnosticsOf, Drain, drainOf, Work } from '@zkl/client-sdk/internal';
 import { findJobs, type Job } from './find-scheduled-jobs.js';
 import { Leaderships } from './leaderships.js';
-import { whenDestroyed, type Lifecycle } from './lifecycle.js';
+import { lifecycleOf, whenDestroyed } from './lifecycle.js';
 import { nameOf, Providers, type Decorated } from './provider-discovery.js';
 import { reportUnfinishedStart } from './stalled-startup-warning.js';
 import { LEADERSHIP } from './while-leading.js';
@@ -16,7 +16,7 @@ import { LEADERSHIP } from './while-leading.js';
 export class BackgroundWork implements OnApplicationBootstrap, OnModuleDestroy {
   readonly #client: Client;
   readonly #discovery: DiscoveryService;
-  readonly #lifecycle: Lifecycle;
+  readonly #moduleRef: ModuleRef;
   readonly #cronJobs: boolean | undefined;
   readonly #leaderships: Leaderships;
   /** Limits the wait for the jobs, which `ScheduledJob.close` does not. */
@@ -25,10 +25,10 @@ export class BackgroundWork implements OnApplicationBootstrap, OnModuleDestroy {
   #stopped: Promise<void> | undefined;
   #cancelReport: (() => void) | undefined;
 
-  constructor(client: Client, discovery: DiscoveryService, lifecycle: Lifecycle, cronJobs: boolean | undefined) {
+  constructor(client: Client, discovery: DiscoveryService, moduleRef: ModuleRef, cronJobs: boolean | undefined) {
     this.#client = client;
     this.#discovery = discovery;
-    this.#lifecycle = lifecycle;
+    this.#moduleRef = moduleRef;
     this.#cronJobs = cronJobs;
     this.#leaderships = new Leaderships(client);
     this.#drain = new Drain(diagnosticsOf(client), drainOf(client).timeoutMs);
@@ -46,7 +46,7 @@ export class BackgroundWork implements OnApplicationBootstrap, OnModuleDestroy {
     const names = [...jobs.map(({ source }) => source), ...elections].map(nameOf);
     this.#cancelReport?.();
     if (names.length > 0) this.#cancelReport = reportUnfinishedStart(names);
-    this.#lifecycle.set(this, { start: () => this.#start(jobs, elections), stop: () => this.#stop() });
+    lifecycleOf(this.#moduleRef).set(this, { start: () => this.#start(jobs, elections), stop: () => this.#stop() });
   }
 
   async onModuleDestroy(): Promise<void> {

@@ -4,7 +4,7 @@
  * opposite order. This file contains all that depends on that order.
  */
 import { Module, type OnApplicationBootstrap, type OnModuleDestroy } from '@nestjs/common';
-import { DiscoveryService, ModulesContainer } from '@nestjs/core';
+import { DiscoveryService, ModulesContainer, type ModuleRef } from '@nestjs/core';
 import { Providers, type Wrapper } from './provider-discovery.js';
 import { SCHEDULES } from './scheduled.js';
 import { LEADERSHIP } from './while-leading.js';
@@ -16,7 +16,7 @@ interface Service {
 }
 
 /** Starts services after every other module's start hooks, and stops them before any other hook. */
-export class Lifecycle implements OnApplicationBootstrap, OnModuleDestroy {
+class Lifecycle implements OnApplicationBootstrap, OnModuleDestroy {
   readonly #services: Map<object, Service> = new Map();
   readonly #modules: ModulesContainer;
 
@@ -42,6 +42,14 @@ export class Lifecycle implements OnApplicationBootstrap, OnModuleDestroy {
   }
 }
 
+/**
+ * `ZklModule` must not inject the lifecycle: Nest 12 starts a module that a global module injects
+ * from before that global module, whatever its distance.
+ */
+export function lifecycleOf(moduleRef: ModuleRef): Pick<Lifecycle, 'set'> {
+  return moduleRef.get(Lifecycle, { strict: false });
+}
+
 function refuseBackgroundWork(providers: Providers): void {
   const names = [SCHEDULES, LEADERSHIP].flatMap((key) => providers.namesWith(key));
   if (names.length > 0)
@@ -60,7 +68,6 @@ Module({
       useFactory: (modules: ModulesContainer) => new Lifecycle(modules),
     },
   ],
-  exports: [Lifecycle],
 })(LifecycleModule);
 
 /**

@@ -1,11 +1,11 @@
 import { Global, Module, type DynamicModule } from '@nestjs/common';
-import { DiscoveryModule, DiscoveryService, HttpAdapterHost } from '@nestjs/core';
+import { DiscoveryModule, DiscoveryService, HttpAdapterHost, ModuleRef } from '@nestjs/core';
 import type { Client } from '@zkl/client-sdk';
 import { BackgroundWork } from './background-work.js';
 import { ZKL_CLIENT } from './client-injection.js';
 import { ClusterHealth } from './health.js';
 import { KeepAlive } from './end-http-keep-alive.js';
-import { Lifecycle, LifecycleModule } from './lifecycle.js';
+import { LifecycleModule } from './lifecycle.js';
 import { LockedCalls } from './locked-calls.js';
 import { clientFor, configurable, cronJobsOf, hasClient, type ZklModuleOptions } from './options.js';
 import { checkSetupArguments } from '@zkl/client-sdk/internal';
@@ -40,9 +40,9 @@ Module({
     { provide: ZKL_CLIENT, inject: [options], useFactory: clientFor },
     {
       provide: BackgroundWork,
-      inject: [options, ZKL_CLIENT, DiscoveryService, Lifecycle],
-      useFactory: (given: ZklModuleOptions, client: Client, discovery: DiscoveryService, lifecycle: Lifecycle) =>
-        new BackgroundWork(client, discovery, lifecycle, cronJobsOf(given)),
+      inject: [options, ZKL_CLIENT, DiscoveryService, ModuleRef],
+      useFactory: (given: ZklModuleOptions, client: Client, discovery: DiscoveryService, moduleRef: ModuleRef) =>
+        new BackgroundWork(client, discovery, moduleRef, cronJobsOf(given)),
     },
     {
       provide: LockedCalls,
