@@ -37,8 +37,11 @@ interface Tracking {
   readonly running: WeakSet<Task>;
 }
 
-/** The state is global, because a process may load the client in both module formats. */
-const TRACKING = Symbol.for('zkl.tasks');
+/**
+ * The state is global, because a process may load the client in both module formats. A client of
+ * release 0.13 in the same process must not share it, because that one disables its storage.
+ */
+const TRACKING = Symbol.for('zkl.tasks.2');
 const { storage, running } = ((globalThis as { [TRACKING]?: Tracking })[TRACKING] ??= {
   storage: createContextStorage(),
   running: new WeakSet(),
