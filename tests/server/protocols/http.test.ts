@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { request as httpRequest } from 'node:http';
 import { connect as connectTcp } from 'node:net';
 import { deflateSync, gzipSync } from 'node:zlib';
@@ -150,6 +151,33 @@ describe('malformed HTTP requests', () => {
       expect(
         detailOf((await post('/zkl.v1.ZnodeService/Set', deflateSync(large), { 'content-encoding': 'deflate' })).error),
       ).toMatchObject({ code: 'MESSAGE_TOO_LARGE' });
+    },
+  );
+
+  it.each(['application/json', 'application/grpc-web'])(
+    'an oversized %s body is refused before it is sent, and the sender can still finish it',
+    async (contentType) => {
+      const body = Buffer.alloc(8_000_000);
+      body.writeUInt32BE(body.length - 5, 1);
+      const head = (length: number, type: string) =>
+        `POST /zkl.v1.ZnodeService/Get HTTP/1.1\r\nHost: localhost\r\nContent-Type: ${type}\r\nContent-Length: ${length}\r\n\r\n`;
+      const socket = connectTcp(port, '127.0.0.1').setEncoding('latin1');
+      let received = '';
+      socket.on('data', (text: string) => (received += text));
+      const receive = async (text: string) => {
+        while (!received.includes(text)) await once(socket, 'data');
+      };
+
+      socket.write(head(body.length, contentType));
+      socket.write(body.subarray(0, 5));
+      await receive('\r\n\r\n');
+      expect(received).toMatch(/^connection: keep-alive/im);
+      await receive('MESSAGE_TOO_LARGE');
+
+      socket.write(body.subarray(5));
+      socket.write(`${head(12, 'application/json')}{"path":"/"}`);
+      await receive('"stat"');
+      socket.destroy();
     },
   );
 

@@ -1,5 +1,5 @@
 import { constants } from 'node:http2';
-import type { HttpRequest } from './http-types.js';
+import type { HttpRequest, HttpResponse } from './http-types.js';
 
 /**
  * How much of a rejected request's body is still read and discarded, so that the client can finish
@@ -14,6 +14,24 @@ const DISCARDED_BYTES_MAX = 64 * 1024 * 1024;
  */
 export function bodyOf(request: HttpRequest): AsyncIterable<Uint8Array> {
   return 'stream' in request ? request : request.iterator({ destroyOnReturn: false });
+}
+
+/**
+ * Returns the response for Connect to write. On a keep-alive connection of HTTP/1.1, Connect would
+ * wait for 256 KiB more of an unfinished body before it answers, and then close the connection. A
+ * stalled or slow sender would never read its error. So Connect is told that the connection is not
+ * kept alive, and `discardRest` reads the body after the answer.
+ */
+export function answeringAtOnce(request: HttpRequest, response: HttpResponse): HttpResponse {
+  if ('stream' in request || request.complete) return response;
+  return new Proxy(response, {
+    get: (target, name): unknown => {
+      if (name === 'shouldKeepAlive') return false;
+      const value: unknown = Reflect.get(target, name);
+      // Node.js itself must see the real value.
+      return typeof value === 'function' ? value.bind(target) : value;
+    },
+  });
 }
 
 /**

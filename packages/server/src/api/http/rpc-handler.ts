@@ -28,7 +28,7 @@ import type { HttpRequest, HttpResponse } from './http-types.js';
 import { uploadsOf } from '../port/pings-during-upload.js';
 import { limitedBody } from './partial-body-limits.js';
 import type { PartialRequests } from '../rpc/partial-requests.js';
-import { bodyOf } from './request-body.js';
+import { answeringAtOnce, bodyOf } from './request-body.js';
 
 /** Options of `createRpcHandler`. */
 export interface RpcHandlerOptions extends ConnectRouterOptions {
@@ -148,7 +148,8 @@ async function serve(
   if (encoded !== undefined && answer.body !== undefined) answer.body = encoded.replaceIn(answer.body);
   if (answer.status === 405) answer.header?.set('allow', handler.allowedMethods.join(', '));
   const { body, ...head } = toText?.(answer) ?? answer;
-  await universalResponseToNodeResponse(body ? { ...head, body: whileUnsent(body, holding) } : head, response);
+  const sent = body ? { ...head, body: whileUnsent(body, holding) } : head;
+  await universalResponseToNodeResponse(sent, answeringAtOnce(request, response));
 }
 
 /** Charges each chunk until the connection takes the next, twice: Connect keeps its source too. */
@@ -162,7 +163,7 @@ async function* whileUnsent(body: AsyncIterable<Uint8Array>, holding: Connection
 
 function onFailed(logger: Logger, handler: UniversalHandler, error: unknown, response: HttpResponse): void {
   // The client disconnected while the response was being written. That is not a server error.
-  if (response.destroyed || ConnectError.from(error).code === Code.Aborted) return;
+  if (response.destroyed || ConnectError.from(error).code === Code.Canceled) return;
   if (!response.headersSent) {
     response.writeHead(400, { 'content-type': 'application/json' });
     response.end(JSON.stringify({ code: 'invalid_argument', message: 'the request cannot be read' }));
