@@ -144,6 +144,9 @@ function job({ client, random, path }: Scene): Use {
   async function run(): Promise<void> {
     const before = await status();
     if (before !== undefined && (await schedules.get('job')).cron === undefined) return;
+    // A runner must delete a past pause. If a mistake has put data below one, it logs NOT_EMPTY.
+    const children = await childrenOf(client, `${path}/job`);
+    if (children.some(({ name, stat }) => name.startsWith('resumed-') && stat!.numChildren > 0)) return;
     let onRun = (): void => undefined;
     const hasRun = new Promise<void>((resolve) => (onRun = resolve));
     await using instance = zkl.schedule(client, 'job', { cron: '0 0 29 2 *', path }, onRun);
