@@ -16,3 +16,8 @@ it('a leader with a hung disk steps down although the last ack of a waiting foll
   const { failures } = await runMany(CORE_LEVEL, { from: 1_008_660_388, seeds: 1, liveness: true });
   expect(failures.map(({ failure }) => failure?.message)).toEqual([]);
 });
+
+it('a follower leaves a slow leader whose commits are only a few votes of a looking server apart', async () => {
+  const { failures } = await runMany(CORE_LEVEL, { from: 1_008_863_172, seeds: 1, liveness: true });
+  expect(failures.map(({ failure }) => failure?.message)).toEqual([]);
+});
