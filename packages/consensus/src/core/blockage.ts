@@ -1,6 +1,7 @@
 import type { CoreContext } from './core-context.js';
 import type { Vote } from './messages.js';
 import type { ServerId } from './server-id.js';
+import { stallTicksOf } from './tick-timeouts.js';
 import { sameZxid, type Zxid } from './zxid.js';
 
 /** What a follower knows of a voter that has no leader. */
@@ -48,8 +49,10 @@ export class Blockage {
     const keptLooking = last !== undefined && now - last.votedAt <= 2 * ticks.resendMax;
     let since = now;
     if (last?.committed !== undefined && sameZxid(last.committed, committed)) since = last.since;
-    // Counting from this vote would hide a leader whose commits are only a few votes apart.
-    else if (keptLooking) since = Math.max(last.votedAt, this.#waitingSince ?? now);
+    // Counting from this vote would hide a leader whose commits are only a few votes apart. Such a
+    // leader may stay while this disk is fast, because the voter's may be as slow as the leader's.
+    else if (keptLooking && disk.commitTicksMax > stallTicksOf(ticks))
+      since = Math.max(last.votedAt, this.#waitingSince ?? now);
     this.#voters.set(voter, { committed, since, votedAt: now, wasEmpty: isEmpty });
     if (last === undefined) return false;
     // A voter with a slow disk repeats its empty vote. One with a stopped disk cannot help, and

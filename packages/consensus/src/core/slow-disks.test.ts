@@ -346,3 +346,14 @@ it('the discovery timeout returns to its initial value once a server has served 
   const waits = [...disks.story.cluster.servers.values()].flatMap(({ core }) => core?.patienceTicks ?? []);
   expect(waits).toEqual([DEFAULT_TICKS.election]);
 });
+
+it('a follower with a fast disk keeps a slow leader, whose only replacement is as slow', { tags: 'slow' }, () => {
+  const disks = new Disks(3);
+  disks.set([2, 3], 1.4 * SECOND);
+  disks.play('cut 3 2', 2);
+  for (let write = 0; write < 240; write++) {
+    expect(disks.leader).toBe(3);
+    disks.story.cluster.propose(3, 1);
+    disks.run(5);
+  }
+});
