@@ -19,8 +19,8 @@ export function bodyOf(request: HttpRequest): AsyncIterable<Uint8Array> {
 /**
  * Returns the response for Connect to write. On a keep-alive connection of HTTP/1.1, Connect would
  * wait for 256 KiB more of an unfinished body before it answers, and then close the connection. A
- * stalled or slow sender would never read its error. So Connect is told that the connection is not
- * kept alive, and `discardRest` reads the body after the answer.
+ * stalled or slow sender would never read its error. So Connect sees `shouldKeepAlive` as false,
+ * and `discardRest` reads the body after the response.
  */
 export function answeringAtOnce(request: HttpRequest, response: HttpResponse): HttpResponse {
   if ('stream' in request || request.complete) return response;
