@@ -40,17 +40,39 @@ export class BackgroundWork implements OnApplicationBootstrap, OnModuleDestroy {
   }
 
   onApplicationBootstrap(): void {
-    const providers = new Providers(this.#discovery);
-    const jobs = findJobs(providers, this.#cronJobs);
-    const elections = providers.methodsWith<string>(LEADERSHIP, '@WhileLeading');
-    const names = [...jobs.map(({ source }) => source), ...elections].map(nameOf);
+    const { jobs, elections, methods } = this.#find(new Providers(this.#discovery));
+    const classes = new Set(methods.map(({ instance }) => instance.constructor));
     this.#cancelReport?.();
-    if (names.length > 0) this.#cancelReport = reportUnfinishedStart(names);
-    lifecycleOf(this.#moduleRef).set(this, { start: () => this.#start(jobs, elections), stop: () => this.#stop() });
+    if (methods.length > 0) this.#cancelReport = reportUnfinishedStart(methods.map(nameOf));
+    lifecycleOf(this.#moduleRef).set(this, {
+      start: () => this.#start(jobs, elections),
+      stop: () => this.#stop(),
+      checkLazy: (providers) => this.#refuseLazy(providers, classes),
+    });
   }
 
   async onModuleDestroy(): Promise<void> {
     await Promise.all([this.#stop(), this.#leaderships.close()]);
+  }
+
+  #find(providers: Providers): { jobs: Job[]; elections: Decorated<string>[]; methods: Decorated<unknown>[] } {
+    const jobs = findJobs(providers, this.#cronJobs);
+    const elections = providers.methodsWith<string>(LEADERSHIP, '@WhileLeading');
+    return { jobs, elections, methods: [...jobs.map(({ source }) => source), ...elections] };
+  }
+
+  /**
+   * Starting the work instead would make it depend on whether a request happens to load its module.
+   *
+   * @param running - Classes whose work runs already. A lazy module may list them again.
+   */
+  #refuseLazy(providers: Providers, running: ReadonlySet<unknown>): void {
+    providers.omit(running);
+    const names = this.#find(providers).methods.map(nameOf);
+    if (names.length > 0)
+      throw new Error(
+        `${names.join(', ')} would never run, because @Scheduled and @WhileLeading start with the application, and this module was loaded later. Move the method to a module that is not lazy. If another process runs the jobs, pass cronJobs: false to ZklModule`,
+      );
   }
 
   #start(jobs: readonly Job[], elections: readonly Decorated<string>[]): void {

@@ -4,8 +4,9 @@
  * opposite order. This file contains all that depends on that order.
  */
 import { Module, type OnApplicationBootstrap, type OnModuleDestroy } from '@nestjs/common';
-import { DiscoveryService, ModulesContainer, type ModuleRef } from '@nestjs/core';
-import { Providers, type Wrapper } from './provider-discovery.js';
+import { DiscoveryService, LazyModuleLoader, ModulesContainer, type ModuleRef } from '@nestjs/core';
+import { checkEachLoad } from './lazy-modules.js';
+import { Providers, type NestModule, type Wrapper } from './provider-discovery.js';
 import { SCHEDULES } from './scheduled.js';
 import { LEADERSHIP } from './while-leading.js';
 
@@ -13,15 +14,20 @@ import { LEADERSHIP } from './while-leading.js';
 interface Service {
   start(): void;
   stop(): Promise<void>;
+  /** Gets the providers of modules that were loaded too late for `start`, and may refuse them. */
+  checkLazy(providers: Providers): void;
 }
 
 /** Starts services after every other module's start hooks, and stops them before any other hook. */
 class Lifecycle implements OnApplicationBootstrap, OnModuleDestroy {
   readonly #services: Map<object, Service> = new Map();
   readonly #modules: ModulesContainer;
+  /** The modules that existed when the services looked for their work. */
+  #searched: ReadonlySet<NestModule> = new Set();
 
-  constructor(modules: ModulesContainer) {
+  constructor(modules: ModulesContainer, loader: LazyModuleLoader) {
     this.#modules = modules;
+    checkEachLoad(loader, modules, (loaded) => this.#checkLazy(loaded));
     // Nest computes the distances before it creates providers, and sorts by them afterwards.
     for (const module of modules.values()) if (module.metatype === LifecycleModule) module.distance = -1;
   }
@@ -29,6 +35,7 @@ class Lifecycle implements OnApplicationBootstrap, OnModuleDestroy {
   /** Replaces the owner's earlier service, because a failed start can be repeated. */
   set(owner: object, service: Service): void {
     this.#services.set(owner, service);
+    this.#searched = new Set(this.#modules.values());
   }
 
   onApplicationBootstrap(): void {
@@ -39,6 +46,12 @@ class Lifecycle implements OnApplicationBootstrap, OnModuleDestroy {
 
   async onModuleDestroy(): Promise<void> {
     await Promise.all([...this.#services.values()].map((service) => service.stop()));
+  }
+
+  #checkLazy(loaded: readonly NestModule[]): void {
+    const late = loaded.filter((module) => !this.#searched.has(module));
+    for (const service of this.#services.values())
+      service.checkLazy(new Providers(new DiscoveryService(this.#modules), late));
   }
 }
 
@@ -64,8 +77,8 @@ Module({
   providers: [
     {
       provide: Lifecycle,
-      inject: [ModulesContainer],
-      useFactory: (modules: ModulesContainer) => new Lifecycle(modules),
+      inject: [ModulesContainer, LazyModuleLoader],
+      useFactory: (modules: ModulesContainer, loader: LazyModuleLoader) => new Lifecycle(modules, loader),
     },
   ],
 })(LifecycleModule);

@@ -133,7 +133,10 @@ describe.each([
         tasksOf(scheduler, 'disabled', { disabled: true }),
       ],
     });
-    await app.get(LazyModuleLoader).load(() => moduleOf({ providers: [named('lazy')] }));
+    const [lazy] = await Promise.allSettled([
+      app.get(LazyModuleLoader).load(() => moduleOf({ providers: [named('lazy')] })),
+    ]);
+    expect(lazy.status).toBe(isZkl ? 'rejected' : 'fulfilled');
     expect(await scheduler.runAll(4)).toEqual(['controller', 'factory', 'global', 'value']);
   });
 

@@ -1,11 +1,19 @@
 /** An application whose background work could never run does not start. */
-import { Inject, Injectable, Module, Scope, type DynamicModule, type Provider } from '@nestjs/common';
-import { NestFactory } from '@nestjs/core';
+import {
+  Inject,
+  Injectable,
+  Module,
+  Scope,
+  type DynamicModule,
+  type ModuleMetadata,
+  type Provider,
+} from '@nestjs/common';
+import { LazyModuleLoader, NestFactory } from '@nestjs/core';
 import { createClient } from '@zkl/client-sdk';
-import { afterAll, describe, expect, it } from 'vitest';
+import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { InjectClient, Locked, Scheduled, WhileLeading, ZklModule } from './index.js';
 
-// Nothing here makes a request.
+// Nothing here needs a server.
 const client = createClient({ endpoints: ['127.0.0.1:1'] });
 afterAll(() => client.close());
 
@@ -19,6 +27,19 @@ async function startAndClose(zkl: DynamicModule, provider: Provider): Promise<vo
   @Module({ imports: [zkl, Tenants], providers: [provider] })
   class App {}
   await (await NestFactory.createApplicationContext(App, { logger: false, abortOnError: false })).close();
+}
+
+function moduleOf(metadata: ModuleMetadata) {
+  @Module(metadata)
+  class Feature {}
+  return Feature;
+}
+
+async function lazyLoaderOf(zkl: DynamicModule, metadata: ModuleMetadata = {}) {
+  const App = moduleOf({ ...metadata, imports: [zkl, ...(metadata.imports ?? [])] });
+  const app = await NestFactory.createApplicationContext(App, { logger: false, abortOnError: false });
+  onTestFinished(() => app.close());
+  return app.get(LazyModuleLoader);
 }
 
 function classWith(decorator: unknown, scope = Scope.DEFAULT) {
@@ -62,6 +83,49 @@ describe.for([
       /^Mailer.send would never run, .* Inject only singletons in forRootAsync/,
     );
   });
+
+  it.for(['class', 'factory', 'import'] as const)('in a lazy module, each time (%s)', async (kind) => {
+    const Mailer = classWith(decorator);
+    const Lazy = moduleOf(
+      {
+        class: { providers: [Mailer] },
+        factory: { providers: [{ provide: 'mailer', useFactory: () => new Mailer() }] },
+        import: { imports: [moduleOf({ imports: [moduleOf({ controllers: [Mailer] })] })] },
+      }[kind],
+    );
+    const loader = await lazyLoaderOf(ZklModule.forRoot({ client }));
+    const lazyRefusal = /^Mailer.send would never run, .* Move the method to a module that is not lazy/;
+    await expect(loader.load(() => Lazy)).rejects.toThrow(lazyRefusal);
+    await expect(loader.load(() => Lazy)).rejects.toThrow(lazyRefusal);
+    const other = await loader.load(() => moduleOf({ providers: [{ provide: 'answer', useValue: 42 }] }));
+    expect(other.get('answer')).toBe(42);
+  });
+});
+
+it('loads a lazy module before the start, which then finds its work', async () => {
+  const Lazy = moduleOf({ providers: [classWith(job)] });
+  const loaded: unknown[] = [];
+  const preloader = {
+    provide: 'preloader',
+    inject: [LazyModuleLoader],
+    useFactory: (loader: LazyModuleLoader) => ({
+      onModuleInit: async () => loaded.push(await loader.load(() => Lazy)),
+    }),
+  };
+  const loader = await lazyLoaderOf(ZklModule.forRoot({ client }), { providers: [preloader] });
+  expect(await loader.load(() => Lazy)).toBe(loaded[0]);
+});
+
+it('loads a lazy module if no work is left out', async () => {
+  const Mailer = classWith(job);
+  const withoutJobs = await lazyLoaderOf(ZklModule.forRoot({ client, cronJobs: false }));
+  expect((await withoutJobs.load(() => moduleOf({ providers: [Mailer] }))).get(Mailer)).toBeInstanceOf(Mailer);
+
+  const Shared = moduleOf({ providers: [Mailer] });
+  const loader = await lazyLoaderOf(ZklModule.forRoot({ client }), { imports: [Shared] });
+  const Disabled = classWith(Scheduled('0 0 29 2 *', { disabled: true }));
+  const loaded = await loader.load(() => moduleOf({ imports: [Shared], providers: [Mailer, Disabled] }));
+  expect(loaded.get(Disabled)).toBeInstanceOf(Disabled);
 });
 
 it('starts if no work is left out', async () => {

@@ -4,6 +4,9 @@ import type { AnyMethod } from './wrap-method.js';
 /** Nest's record of a provider or controller. */
 export type Wrapper = ReturnType<DiscoveryService['getProviders']>[number];
 
+/** Nest's record of a module. */
+export type NestModule = NonNullable<Wrapper['host']>;
+
 /** A method of a provider, with the value that a decorator has stored as its metadata. */
 export interface Decorated<T> {
   readonly instance: object;
@@ -19,8 +22,9 @@ export class Providers {
   /** In any other scope, Nest has only a placeholder whose constructor has not run. */
   readonly #placeholders = new Map<object, Wrapper>();
 
-  constructor(discovery: DiscoveryService) {
-    for (const wrapper of [...discovery.getProviders(), ...discovery.getControllers()]) {
+  /** @param modules - Default: all. */
+  constructor(discovery: DiscoveryService, modules?: NestModule[]) {
+    for (const wrapper of [...discovery.getProviders({}, modules), ...discovery.getControllers({}, modules)]) {
       const isSingleton = wrapper.isDependencyTreeStatic() && !wrapper.isTransient;
       const instance: unknown = isSingleton ? wrapper.instance : placeholderOf(wrapper);
       if (typeof instance !== 'object' || instance === null) continue;
@@ -28,6 +32,12 @@ export class Providers {
       // Nest calls the hooks of a provider in its own module, and not in that of an alias.
       if (!found.has(instance) || found.get(instance)?.isAlias) found.set(instance, wrapper);
     }
+  }
+
+  /** Leaves out the instances of these classes. */
+  omit(classes: ReadonlySet<unknown>): void {
+    for (const instances of [this.#singletons, this.#placeholders])
+      for (const instance of instances.keys()) if (classes.has(instance.constructor)) instances.delete(instance);
   }
 
   /** The singleton with this injection token, in whichever module. */
