@@ -8,6 +8,10 @@ type Flags = Readonly<Record<string, number | true>>;
  * garbage collections. The server keeps its data off the V8 heap, so the heap is small (about 25
  * MiB). With V8's default, network buffers trigger four major collections per second, which free
  * little and pause all writes. The trade-off is about 40 MB more memory.
+ *
+ * V8 still collects after 64 MiB of new buffers. `--external-memory-accounted-in-global-limit`
+ * avoids that, but lets garbage grow with the data, and makes V8 collect without pause once the
+ * data and the TLS connections take twice the heap limit.
  */
 const COLLECT_LATER: Flags = { '--heap-growing-percent': 150 };
 
@@ -24,17 +28,11 @@ const COMPILE_SOONER: Flags = { '--invocation-count-for-turbofan': 900 };
 const MAGLEV_SOONER: Flags = { '--invocation-count-for-maglev': 30, '--minimum-invocations-after-ic-update': 30 };
 
 /**
- * By default, V8 runs a full collection after 64 MiB of new buffers, before a cheap minor one could
- * free them. This flag replaces the fixed 64 MiB with the heap's growing limit.
- */
-const COUNT_BUFFERS_WITH_HEAP: Flags = { '--external-memory-accounted-in-global-limit': true };
-
-/**
  * Flags by V8 major version, 14 being that of Node.js 26. Other versions get no flags, because V8
  * prints an error for an unknown flag.
  */
 const FLAGS: Readonly<Record<string, Flags>> = {
-  14: { ...COLLECT_LATER, ...COMPILE_SOONER, ...MAGLEV_SOONER, ...COUNT_BUFFERS_WITH_HEAP },
+  14: { ...COLLECT_LATER, ...COMPILE_SOONER, ...MAGLEV_SOONER },
 };
 
 /** Returns the flags to set for the V8 version `v8`. */
