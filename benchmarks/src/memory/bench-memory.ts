@@ -12,20 +12,21 @@ import { until } from '../../../tests/support/until.js';
 import { buildZklPrograms } from '../compare/systems/zkl-programs.js';
 import { Cleanup } from '../cleanup.js';
 import { SteadyWrites } from '../steady-writes.js';
-import { DATA_BYTES_MAX, FullTree } from './full-tree.js';
+import { FullTree } from './full-tree.js';
 import { takePeakMiB } from './peak-memory.js';
 
 /** Options of `bench memory`. */
 export interface BenchMemoryOptions {
+  readonly memoryMib: number;
+  readonly dataMib: number;
   readonly valueBytes: readonly number[];
   readonly commit?: string | undefined;
 }
 
 type Report = (step: string, peaksMiB: readonly number[], remark: string) => void;
 
-const POD_MIB = 1_024;
-/** The heap limit that V8 derives from the pod's memory. */
-const HEAP_FLAG = '--max-old-space-size=512';
+/** The flag for the heap limit that V8 derives from a pod's memory. */
+const heapFlag = (memoryMib: number): string => `--max-old-space-size=${Math.floor(memoryMib / 2)}`;
 const PATIENTLY = { timeoutMs: 300_000 };
 
 /** Prints the peak memory of three full servers, and fails if a pod lacks it. It needs Linux. */
@@ -35,46 +36,57 @@ export async function benchMemory(options: BenchMemoryOptions, print: (line: str
   let highestMiB = 0;
   for (const valueBytes of options.valueBytes) {
     print(`values of ${valueBytes} bytes: the peak anonymous memory of each server, in MiB`);
-    await measure(server, valueBytes, (step, peaksMiB, remark) => {
+    await measure(server, options, valueBytes, (step, peaksMiB, remark) => {
       highestMiB = Math.max(highestMiB, ...peaksMiB);
       const columns = peaksMiB.map((mib) => String(mib).padStart(6)).join('');
       print(`  ${step.padEnd(36)}${columns.padEnd(20)}${remark}`);
     });
   }
-  print(`highest peak: ${highestMiB} of ${POD_MIB} MiB`);
-  if (highestMiB >= POD_MIB) process.exitCode = 1;
+  print(`highest peak: ${highestMiB} of ${options.memoryMib} MiB`);
+  if (highestMiB >= options.memoryMib) process.exitCode = 1;
 }
 
-async function measure(serverProgram: string, valueBytes: number, report: Report): Promise<void> {
+async function measure(
+  serverProgram: string,
+  options: BenchMemoryOptions,
+  valueBytes: number,
+  report: Report,
+): Promise<void> {
   await using cleanup = new Cleanup();
   const folder = await mkdtemp(join(tmpdir(), 'zkl-bench-'));
   cleanup.defer(() => rm(folder, { recursive: true, force: true }));
+  const dataBytesMax = options.dataMib * 2 ** 20;
   await using cluster = await startProcessCluster({
     folder: join(folder, 'cluster'),
     size: 3,
     serverProgram,
-    environment: { NODE_OPTIONS: HEAP_FLAG },
-    serverArgs: ['--limits-data-bytes-max', `${DATA_BYTES_MAX}`],
+    environment: { NODE_OPTIONS: heapFlag(options.memoryMib) },
+    serverArgs: ['--limits-data-bytes-max', `${dataBytesMax}`],
   });
   const backupFile = join(folder, 'full.zklb');
-  await runSteps(cluster, valueBytes, backupFile, report);
+  await runSteps(cluster, dataBytesMax, valueBytes, backupFile, report);
   await until('the digests to agree', async () => {
     const digests = new Set((await cluster.status()).map(({ status }) => status?.digest));
     return digests.size === 1 && !digests.has(undefined);
   });
   await cluster.stop({ force: true });
-  report('zkl-server restore', [await restore(serverProgram, backupFile, join(folder, 'restored'))], '');
+  report(
+    'zkl-server restore',
+    [await restore(serverProgram, options.memoryMib, backupFile, join(folder, 'restored'))],
+    '',
+  );
 }
 
 async function runSteps(
   cluster: ProcessCluster,
+  dataBytesMax: number,
   valueBytes: number,
   backupFile: string,
   report: Report,
 ): Promise<void> {
   await using client = createClient({ endpoints: cluster.endpoints, logger: false, ...PATIENTLY });
   await using bystander = await SteadyWrites.start(cluster.endpoints, 50, 0);
-  const tree = new FullTree(client, valueBytes);
+  const tree = new FullTree(client, valueBytes, dataBytesMax);
   const step = async (name: string, work: () => Promise<unknown>): Promise<void> => {
     const startedMs = performance.now();
     await work();
@@ -98,7 +110,7 @@ async function runSteps(
     await step(name, async () => {
       await work();
       if (returnsBy === 'log') return;
-      while (segmentsOf(dataFolder).includes(lastSegment)) await tree.growLog(DATA_BYTES_MAX / 32);
+      while (segmentsOf(dataFolder).includes(lastSegment)) await tree.growLog(dataBytesMax / 32);
     });
     await step(`server ${id} ${signal === 'SIGSTOP' ? 'resumes' : 'restarts'}, by ${returnsBy}`, async () => {
       await (signal === 'SIGSTOP' ? cluster.kill(id, 'SIGCONT') : cluster.spawn([id]));
@@ -137,9 +149,19 @@ function segmentsOf(dataFolder: string): string[] {
 }
 
 /** Returns the peak memory of the command, in MiB. */
-async function restore(serverProgram: string, backupFile: string, dataFolder: string): Promise<number> {
+async function restore(
+  serverProgram: string,
+  memoryMib: number,
+  backupFile: string,
+  dataFolder: string,
+): Promise<number> {
   const command = ['restore', backupFile, '--copy', '--no-wait', '--data-folder', dataFolder, '--port', '0'];
-  const running = promisify(execFile)(process.execPath, [...SERVER_NODE_FLAGS, HEAP_FLAG, serverProgram, ...command]);
+  const running = promisify(execFile)(process.execPath, [
+    ...SERVER_NODE_FLAGS,
+    heapFlag(memoryMib),
+    serverProgram,
+    ...command,
+  ]);
   let peakMiB = 0;
   const timer = setInterval(() => (peakMiB = Math.max(peakMiB, takePeakMiB(running.child.pid))), 20);
   await running.finally(() => clearInterval(timer));

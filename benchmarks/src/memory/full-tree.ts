@@ -1,9 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { ZklError, type Client } from '@zkl/client-sdk';
 
-/** The data limit that a server derives from the memory of the shipped pod. */
-export const DATA_BYTES_MAX = 576 * 2 ** 20;
-/** What a znode counts towards that limit, apart from its value. */
+/** What a znode counts towards the data limit, apart from its value. */
 const ZNODE_BYTES = 170;
 
 const IN_FLIGHT_BYTES = 4_000_000;
@@ -14,17 +12,19 @@ const FILLER = randomBytes(100_000);
 export class FullTree {
   readonly #client: Client;
   readonly #value: Uint8Array;
+  readonly #dataBytesMax: number;
   #count = 0;
 
-  constructor(client: Client, valueBytes: number) {
+  constructor(client: Client, valueBytes: number, dataBytesMax: number) {
     this.#client = client;
+    this.#dataBytesMax = dataBytesMax;
     this.#value = randomBytes(valueBytes);
   }
 
   /** Creates values until the cluster refuses one. */
   async fill(): Promise<void> {
     await this.#client.create('/filler', FILLER);
-    this.#count = await this.#fillWith('/v', this.#value, DATA_BYTES_MAX);
+    this.#count = await this.#fillWith('/v', this.#value, this.#dataBytesMax);
   }
 
   /** Starts with the newest value, which a snapshot in progress reaches last. */
@@ -38,7 +38,7 @@ export class FullTree {
   async replaceByLarger(): Promise<void> {
     const larger = randomBytes(2 * this.#value.length);
     await repeat(this.#count >> 1, this.#value, (at) => this.#client.delete(`/v${this.#count - 1 - 2 * at}`));
-    await this.#fillWith('/w', larger, DATA_BYTES_MAX / 2);
+    await this.#fillWith('/w', larger, this.#dataBytesMax / 2);
   }
 
   /** Adds about this much to the log, and nothing to the data. */
