@@ -1,7 +1,7 @@
 import { setFlagsFromString } from 'node:v8';
 
 /** V8 flags and their values. */
-type Flags = Readonly<Record<string, number | true>>;
+type Flags = Readonly<Record<string, number>>;
 
 /**
  * Lets the old generation, and the buffers that V8 counts with it, grow further between major
@@ -48,16 +48,8 @@ export function flagsFor(v8: string): Flags {
  * precompiled code of Node.js itself.
  */
 export function tuneV8(given: readonly string[] = process.execArgv): void {
-  const names = new Set(
-    given.map(
-      (argument) =>
-        argument
-          .replaceAll('_', '-')
-          .replace(/^--no-/, '--')
-          .split('=')[0],
-    ),
-  );
+  const names = new Set(given.map((argument) => argument.replaceAll('_', '-').split('=')[0]));
   for (const [flag, value] of Object.entries(flagsFor(process.versions.v8))) {
-    if (!names.has(flag)) setFlagsFromString(value === true ? flag : `${flag}=${value}`);
+    if (!names.has(flag)) setFlagsFromString(`${flag}=${value}`);
   }
 }
