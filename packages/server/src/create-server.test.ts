@@ -254,7 +254,8 @@ it.each(['its logger', 'a process warning'])(
 
 it.each([
   { limitMib: 128, warnings: 1 },
-  { limitMib: 256, warnings: 0 },
+  { limitMib: 511, warnings: 1 },
+  { limitMib: 512, warnings: 0 },
 ])(
   'logs $warnings warnings about a memory limit of $limitMib MiB',
   { tags: 'slow' },

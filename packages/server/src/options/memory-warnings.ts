@@ -15,10 +15,15 @@ const OWN_BYTES = 200 * MIB;
  * is not yet returned to the OS, and for old values that a snapshot in progress retains.
  */
 const DATA_SHARE = 0.7;
+/**
+ * The least memory that the data must leave. Garbage, the change history and the buffers of a
+ * catch-up do not shrink with the data, so below 1 GiB the share above leaves too little for them.
+ */
+const HEADROOM_BYTES_MIN = 448 * MIB;
 const DATA_BYTES_MIN = 16 * MIB;
 
-/** The least memory in which a server with little data can restart, whatever the age of its log. */
-export const MEMORY_BYTES_MIN = 256 * MIB;
+/** The least memory in which a server with little data withstands constant writes. */
+const MEMORY_BYTES_MIN = 512 * MIB;
 
 /** How long the memory limit is cached. The cgroup limit can change while the server runs. */
 const CACHE_MS = 10_000;
@@ -55,7 +60,7 @@ export function anonymousBytes(): number {
   }
 }
 
-/** A new server runs in half the minimum, so a limit that is too low would show only days later. */
+/** A quiet server runs in far less, so a limit that is too low would show only under load. */
 export function warnIfMemoryLow(logger: Logger): void {
   const bytes = memoryBytes();
   if (bytes >= MEMORY_BYTES_MIN) return;
@@ -71,7 +76,8 @@ function memoryBytes(): number {
 }
 
 function dataBytesFor(memory: number): number {
-  return Math.max(DATA_BYTES_MIN, Math.floor((memory - OWN_BYTES) * DATA_SHARE));
+  const shareBytes = Math.floor((memory - OWN_BYTES) * DATA_SHARE);
+  return Math.max(DATA_BYTES_MIN, Math.min(shareBytes, memory - HEADROOM_BYTES_MIN));
 }
 
 /**

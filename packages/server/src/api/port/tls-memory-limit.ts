@@ -1,6 +1,6 @@
 import type { EventEmitter } from 'node:events';
 import { reserveOf } from '@zkl/wire';
-import { anonymousBytes, cachedMemoryBytes, MEMORY_BYTES_MIN } from '../../options/memory-warnings.js';
+import { anonymousBytes, cachedMemoryBytes } from '../../options/memory-warnings.js';
 
 /** A TLS connection with a session. `clientMemory` covers only its small part on the heap. */
 const CONNECTION_BYTES = 80 * 1024;
@@ -8,6 +8,8 @@ const CONNECTION_BYTES = 80 * 1024;
 const PADDED_CONNECTION_BYTES = 100 * 1024;
 /** The memory of a server that has neither clients nor data. */
 const EMPTY_SERVER_BYTES = 128 << 20;
+/** Even the smallest server admits as many connections as fit into this. */
+const CLIENT_BYTES_MIN = 128 << 20;
 /** The shares of the memory limit from which only the reserve is left, and at which it ends. */
 const FULL_SHARE = 0.9;
 const RESERVE_SHARE = 0.95;
@@ -34,7 +36,7 @@ export class TlsMemory {
   /** @param pending - The connections that have yet to allocate, such as queued handshakes. */
   capacity(pending: number): Capacity {
     const limitBytes = this.#limitBytes();
-    const clientBytes = Math.max(MEMORY_BYTES_MIN, limitBytes) - EMPTY_SERVER_BYTES;
+    const clientBytes = Math.max(CLIENT_BYTES_MIN, limitBytes - EMPTY_SERVER_BYTES);
     const estimate = Math.floor(clientBytes / PADDED_CONNECTION_BYTES);
     if (this.#count < Math.max(estimate, this.#fitted)) return 'free';
     const share = (this.#usedBytes() + pending * CONNECTION_BYTES) / limitBytes;
