@@ -66,7 +66,8 @@ export class WorldLiveness {
   readonly #watchers: readonly Watcher[];
   readonly #notCurrentAt = new Map<Watcher, number>();
   readonly #contenders = new Map<Contender, Progress>();
-  readonly #logs = new Map<WorldServer, Pick<NodeStatus, 'durable' | 'lastLogged'>>();
+  /** By process, because a queue ends with its process, and the next one synchronizes further. */
+  readonly #logs = new Map<WorldServer['run'], Pick<NodeStatus, 'durable' | 'lastLogged'>>();
 
   constructor(context: WorldLivenessContext) {
     const { settings, liveness, servers, random } = context;
@@ -187,8 +188,8 @@ export class WorldLiveness {
       const isHung = this.#faults.has(server, 'hungDisk');
       const status = isHung || server.disk.isFull ? server.status : undefined;
       if (status === undefined || !(isHung || status.writesRefused !== undefined)) continue;
-      const before = this.#logs.get(server) ?? status;
-      this.#logs.set(server, status);
+      const before = this.#logs.get(server.run) ?? status;
+      this.#logs.set(server.run, status);
       const hasGrown =
         sameZxid(status.durable, before.durable) && compareZxid(status.lastLogged, before.lastLogged) > 0;
       if (hasGrown && !mayQueue(status.role, healthySync, this.#context.settings.bounds.server.node?.inflightBytes))
