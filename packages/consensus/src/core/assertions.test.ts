@@ -301,7 +301,8 @@ describe('a failed assertion', () => {
     const beyondLog = { zxid: next, list: listOf([1, 2, 3]) };
     const disk = { acceptedEpoch: 2, currentEpoch: 3, lastZxid: last, committed: next, damaged: false };
     const core = new ConsensusCore(createContext().options, { ...disk, memberLists: [beyondLog] });
-    expect(core.takeReady().send).toHaveLength(4);
+    for (const peer of [1, 3]) core.step({ kind: 'peerUp', peer });
+    expect(new Set(core.takeReady().send.map(({ to }) => to))).toEqual(new Set([1, 3]));
 
     const unsorted = { zxid: zxidOf(4, 1), list: listOf([3, 1, 2]) };
     const { ctx } = leaderAt('serving', createContext({ memberLists: [unsorted] }));

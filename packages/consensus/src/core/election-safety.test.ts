@@ -12,6 +12,8 @@ it.each([false, true])('a server does not lead on votes for a log that it has lo
   const ctx = createContext({ damaged });
   const election = new Election(ctx, 0);
   for (const peer of [1, 3]) election.onNotification(peer, voteFor(ctx.id));
+  ctx.now += ctx.ticks.settle;
+  election.onTick();
   expect(ctx.transition).toBeUndefined();
   expect(election.round).toBe(2);
 });
@@ -32,11 +34,13 @@ it('an empty server gives up its bootstrap when it learns that the cluster exist
   let exists = false;
   const empty = { acceptedEpoch: 0, currentEpoch: 0, lastZxid: zxidOf(0, 0) };
   const ctx = createContext(empty, { joinsExisting: () => exists });
+  ctx.reachable.add(1);
   const election = new Election(ctx, 0);
+  election.start();
+  expect(election.vote.leader).toBe(ctx.id);
   exists = true;
   election.onTick();
-  expect(ctx.transition).toMatchObject({ to: 'looking' });
-  expect(new Election(ctx, election.round).vote.leader).toBe(0);
+  expect(election.vote.leader).toBe(0);
 });
 
 it('an empty server that must not bootstrap does not stand after a delay either', () => {

@@ -1,8 +1,9 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { createContext, takeSent } from '../testing/sample-core-context.js';
 import { CoreContext } from './core-context.js';
 import { compareVotes, countsFor, Election } from './election.js';
-import type { Vote } from './messages.js';
+import type { Notification, Vote } from './messages.js';
 import { ZXID_ZERO } from './zxid.js';
 
 const vote = fc.record({
@@ -62,45 +63,151 @@ it.each([
   expect(ctx.transition).toEqual(follows ? { to: 'following', leader: 3, epoch: message.vote.epoch } : undefined);
 });
 
-it.each([
-  ['adopts a relayed vote for a server that it can reach', [3, 4], 3],
-  ['ignores a relayed vote for a server that it cannot reach', [4], 2],
-])('an election %s', (_name, reachable, leader) => {
-  const ctx = contextOfServer2();
-  for (const id of reachable) ctx.reachable.add(id);
+/** Server 2 of five looks for a leader. Its history is that of `of(2, 4, 4, 11)`. */
+function lookAmong(peers: number[], lostPeers: number[] = []) {
+  const ctx = createContext({}, { voters: [1, 2, 3, 4, 5] });
+  for (const peer of peers) ctx.reachable.add(peer);
+  for (const peer of lostPeers) ctx.lostAt.set(peer, 0);
   const election = new Election(ctx, 0);
-  const vote = of(3, 1, 1, 5);
-  election.onNotification(4, { kind: 'notification', state: 'looking', round: 1, vote, standing: 'fresh' });
-  expect(election.vote.leader).toBe(leader);
+  election.start();
+  const receive = (from: number, vote: Vote, changes: Partial<Notification> = {}) =>
+    election.onNotification(from, {
+      kind: 'notification',
+      state: 'looking',
+      round: 1,
+      vote,
+      standing: 'voter',
+      ...changes,
+    });
+  const tick = (count: number, each = () => {}) => {
+    for (let done = 0; done < count; done++) {
+      ctx.now++;
+      each();
+      election.onTick();
+    }
+  };
+  const lastSentTo = (peer: number) => ctx.outbox.takeSend().findLast(({ to }) => to === peer)?.message;
+  return { ctx, election, receive, tick, lastSentTo };
+}
+
+const SHORTER = of(0, 4, 4, 10);
+
+describe('rule 1: a server', () => {
+  it.each([
+    ['stands if a quorum has no better history', SHORTER, {}, 2],
+    ['stands if a quorum has an equal history', of(0, 4, 4, 11), {}, 2],
+    ['does not count on a peer with a better history', of(0, 4, 4, 12), {}, 0],
+    ['does not count on a peer that follows another', of(5, 4, 4, 10), { state: 'following' }, 0],
+    ['does not count on a peer that is empty', of(0, 0, 0, 0), { standing: 'fresh' }, 0],
+    ['does not count on a peer that leaves it out', SHORTER, { standing: 'damaged' }, 0],
+  ] as const)('%s', (_name, vote, changes, leader) => {
+    const { election, receive } = lookAmong([1, 3]);
+    receive(1, SHORTER);
+    receive(3, vote, changes);
+    expect(election.vote.leader).toBe(leader);
+  });
+
+  it('stands only while its quorum is connected', () => {
+    const { election } = lookAmong([1, 3]);
+    expect(election.vote.leader).toBe(2);
+    election.onPeerLost(3);
+    expect(election.vote).toEqual(of(0, 4, 4, 11));
+  });
+
+  it.each([
+    ['no longer stands if its follower has fallen silent', false, 0],
+    ['stands while its follower responds', true, 2],
+  ])('%s', (_name, responds, leader) => {
+    const { ctx, election, receive, tick } = lookAmong([1, 3]);
+    const own = election.vote;
+    receive(3, own);
+    tick(3 * ctx.ticks.election, () => {
+      receive(1, SHORTER);
+      if (responds) receive(3, own, { state: 'following' });
+    });
+    expect(election.vote.leader).toBe(leader);
+  });
 });
 
-it.each([
-  ['withdraws if its follower has fallen silent (liveness seed 80003102)', false, 0],
-  ['stands while its follower responds', true, 2],
-])('a candidate without a quorum %s', (_name, responds, leader) => {
-  const ctx = contextOfServer2([1, 2, 3, 4]);
-  const election = new Election(ctx, 0);
-  const message = { kind: 'notification', round: 1, vote: election.vote, standing: 'fresh' } as const;
-  election.onNotification(1, { ...message, state: 'looking' });
-  election.onNotification(3, { ...message, state: 'following' });
-  while (ctx.now++ < 3 * ctx.ticks.election) {
-    election.onTick();
-    if (responds && ctx.outbox.takeSend().length > 0) election.onNotification(3, { ...message, state: 'following' });
-  }
-  expect(election.vote.leader).toBe(leader);
+describe('rule 2: a server', () => {
+  it('votes for the best peer that stands, and takes the vote back when that no longer stands', () => {
+    const { election, receive } = lookAmong([1, 3, 4]);
+    receive(3, of(3, 4, 4, 13));
+    receive(4, of(4, 4, 4, 12));
+    expect(election.vote.leader).toBe(3);
+    receive(3, of(0, 4, 4, 13));
+    expect(election.vote.leader).toBe(4);
+  });
+
+  it('adopts no relayed vote', () => {
+    const { election, receive } = lookAmong([1, 3, 4]);
+    receive(4, of(3, 4, 4, 12));
+    expect(election.vote.leader).toBe(2);
+  });
+
+  it('votes for no history that is behind its own, even if it does not stand', () => {
+    const { election, receive } = lookAmong([3]);
+    receive(3, of(3, 4, 4, 10));
+    expect(election.vote.leader).toBe(0);
+  });
 });
 
-it('a server stops voting for a candidate that has disconnected twice (liveness seed 80002037)', () => {
-  const ctx = contextOfServer2([1, 2, 3, 4, 5]);
-  for (const id of [1, 3]) ctx.reachable.add(id);
-  const election = new Election(ctx, 0);
-  const message = { kind: 'notification', state: 'looking', vote: of(5, 0, 0, 0), standing: 'fresh' } as const;
-  const supported: number[] = [];
-  for (let start = 0; start < 3; start++) {
-    election.onNotification(5, { ...message, round: election.round });
-    supported.push(election.vote.leader);
-    ctx.lostCandidates.onPeerLost(5);
-    election.onPeerLost(5);
-  }
-  expect(supported).toEqual([5, 5, 2]);
+describe('rule 3: a server', () => {
+  it('leaves out a peer that does not respond within half an election timeout, and tells it', () => {
+    const { ctx, tick, lastSentTo } = lookAmong([1, 3]);
+    tick(ctx.ticks.election / 2 - 1);
+    expect(lastSentTo(3)).toMatchObject({ standing: 'voter' });
+    tick(1);
+    expect(lastSentTo(3)).toMatchObject({ standing: 'damaged' });
+  });
+
+  it('leaves out its candidate after an election timeout of silence, until it hears it again', () => {
+    const { ctx, election, receive, tick } = lookAmong([3]);
+    receive(3, of(3, 4, 4, 12));
+    tick(ctx.ticks.election - 1);
+    expect(election.vote.leader).toBe(3);
+    tick(1);
+    expect(election.vote.leader).toBe(0);
+    receive(3, of(3, 4, 4, 12));
+    expect(election.vote.leader).toBe(3);
+  });
+
+  it('repeats its vote often enough not to count as silent', () => {
+    const { ctx, tick } = lookAmong([3]);
+    tick(5 * ctx.ticks.election);
+    takeSent(ctx, 'notification');
+    tick(ctx.ticks.election);
+    expect(takeSent(ctx, 'notification')).toHaveLength(4);
+  });
+
+  it.each([
+    ['leaves out a reconnected peer if the others are a quorum', {}, 2],
+    ['includes a reconnected peer if one of the others follows a leader', { state: 'following' }, 5],
+    ['includes a reconnected peer if one of the others is empty', { standing: 'fresh' }, 5],
+  ] as const)('%s', (_name, changes, leader) => {
+    const { election, receive } = lookAmong([1, 3, 5], [5]);
+    receive(5, of(5, 4, 4, 12));
+    receive(1, SHORTER);
+    receive(3, { ...SHORTER, leader: 4 }, changes);
+    expect(election.vote.leader).toBe(leader);
+  });
+
+  it('includes a reconnected peer again once it has stayed connected', () => {
+    const { ctx, election, receive, tick } = lookAmong([1, 3, 5], [5]);
+    const receiveAll = () => {
+      for (const peer of [1, 3]) receive(peer, SHORTER);
+      receive(5, of(5, 4, 4, 12));
+    };
+    tick(ctx.ticks.sync + 2 * ctx.ticks.election - 1, receiveAll);
+    expect(election.vote.leader).toBe(2);
+    tick(1, receiveAll);
+    expect(election.vote.leader).toBe(5);
+  });
+});
+
+it('a server starts a new round if a peer keeps a vote for it that it has taken back', () => {
+  const { ctx, election, receive, tick } = lookAmong([1]);
+  receive(1, of(2, 4, 4, 11));
+  tick(ctx.ticks.resendMin);
+  expect(election.round).toBe(2);
 });

@@ -36,7 +36,10 @@ export interface Ticks {
    * not voted yet.
    */
   readonly settle: number;
-  /** The initial and the maximum interval at which a server resends its vote. */
+  /**
+   * The initial and the maximum interval at which a server resends its vote. It never exceeds a
+   * quarter of `election` either.
+   */
   readonly resendMin: number;
   readonly resendMax: number;
 }

@@ -1,4 +1,4 @@
-import { PLANTED_BACKLOG_BUGS, PLANTED_LIVENESS_BUGS } from '../shared/liveness/planted-bugs.js';
+import { PLANTED_BACKLOG_BUGS, PLANTED_ELECTION_BUGS, PLANTED_LIVENESS_BUGS } from '../shared/liveness/planted-bugs.js';
 import type { PlantedBug } from '../shared/planted-bug.js';
 import { NO_FAULTS, type FaultWeights, type Settings } from './settings.js';
 
@@ -187,9 +187,6 @@ const NO_MEMBER_LIST: Partial<Settings> = { ...LOST_DISKS, members: { ...RANDOM_
  * - `promise-twice`: two leaders choose the same epoch only if no member of the second leader's
  *   quorum had promised it to the first. A second promise therefore decides nothing, unless a
  *   member of that quorum crashes between its FOLLOWERINFO and its ACKEPOCH.
- * - `lead-on-a-ghost-vote`: without this rule, a server that lost its disk may be elected by votes
- *   that refer to its lost log. Discovery stops it, and it does not count towards its own quorum,
- *   so the rule only saves a round.
  */
 export const PLANTED_BUGS: readonly PlantedBug<Settings>[] = [
   bug('vote-with-committed', 1, 500, 'ZOOKEEPER-2845'),
@@ -239,5 +236,6 @@ export const PLANTED_BUGS: readonly PlantedBug<Settings>[] = [
   memberBug('empty-server-bootstraps', 1, 200, GROWN_FROM_ONE),
   memberBug('join-without-member-list', 1, 200, NO_MEMBER_LIST),
   ...PLANTED_LIVENESS_BUGS,
+  ...PLANTED_ELECTION_BUGS,
   ...PLANTED_BACKLOG_BUGS,
 ];

@@ -14,6 +14,11 @@ const LIVENESS_DESCRIPTIONS: BugDescriptions = {
 };
 
 export const CORE_DESCRIPTIONS: BugDescriptions = {
+  'stand-without-quorum': 'A server stands although no quorum could vote for it.',
+  'adopt-relayed-votes': "A server adopts a peer's vote for a candidate that it does not hear itself.",
+  'silent-peer-is-included': 'An election counts on a silent peer for as long as its connection is open.',
+  'left-out-peer-is-not-told': 'A server counts on a peer that cannot hear it.',
+  'reconnected-peer-is-included': 'A server that has just restarted wins, although the others could do without it.',
   'leader-proposes-everything': 'A leader gives each write a zxid at once, however slow its links are.',
   'unwritten-log-is-unlimited': 'Among slow disks, a leader with a hung disk collects blocks without a limit.',
   ...LIVENESS_DESCRIPTIONS,
@@ -72,8 +77,7 @@ export const CORE_DESCRIPTIONS: BugDescriptions = {
 export const STORY_DESCRIPTIONS: BugDescriptions = {
   'skip-trial-block': 'The joint list is proposed before the new voters have stored the trial block.',
   'observer-supports-older-log': 'A server that is not a candidate votes for a log that is behind its own.',
-  'observer-wins-ties': 'An observer remains a candidate although a voter has the same log.',
-  'leader-yields-to-observer': "A new leader steps down for an observer's longer log.",
+  'observer-wins-ties': 'An observer with a higher id is preferred to a voter with the same log.',
   'empty-server-supports-bootstrap': 'A server that joins an existing cluster votes for a server without data.',
   'recovering-log-counts-as-empty': 'Recovering members elect each other like the initial members of a new cluster.',
   'keep-abandoned-attempt': 'The first epoch is chosen for an attempt that the follower has abandoned.',

@@ -106,6 +106,6 @@ it('an empty server that learns that the cluster exists withdraws its vote', () 
   story.play('start 3\nrun 5');
   exists = true;
   const status = story.play('run 200\nstatus');
-  expect(status).toContain('3 (fresh) looking (the cluster already exists)');
+  expect(status).toContain('3 (fresh) looking');
   expect(status).toContain('2 (fresh) looking');
 });

@@ -38,6 +38,20 @@ export const PLANTED_LIVENESS_BUGS: readonly LivenessBug[] = [
   bug('leader-yields-to-slow-disks', ['withdrawal-keeps-reads'], { scene: 'stallAmongSlowDisks' }),
 ];
 
+function partitionBug(name: string): LivenessBug {
+  const { override, ...others } = bug(name, ['election-is-short'], { scene: 'partialPartition' });
+  return { ...others, within: 400, override: { ...override, servers: 5 } };
+}
+
+/** One bug for each part of the election's three rules. They need many seeds of the core level. */
+export const PLANTED_ELECTION_BUGS: readonly LivenessBug[] = [
+  partitionBug('stand-without-quorum'),
+  partitionBug('adopt-relayed-votes'),
+  partitionBug('silent-peer-is-included'),
+  partitionBug('left-out-peer-is-not-told'),
+  bug('reconnected-peer-is-included', ['crash-loop-loses'], { scene: 'leaderInCrashLoop' }),
+];
+
 /** These need megabytes of writes, which are cheap only at the core level. */
 export const PLANTED_BACKLOG_BUGS: readonly LivenessBug[] = [
   bug('leader-proposes-everything', ['election-is-short'], { scene: 'electionInFlood' }),

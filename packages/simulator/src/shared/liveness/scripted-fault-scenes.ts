@@ -1,5 +1,5 @@
 import type { Bandwidths } from '../bandwidths.js';
-import type { FaultyServer } from '../faults.js';
+import type { FaultyServer, Link } from '../faults.js';
 import type { Events } from '../drive-event-loop.js';
 import { UNITS_PER_TICK } from '../ticks.js';
 import { Violation } from '../violation.js';
@@ -32,6 +32,8 @@ export interface SceneContext<V extends FaultyServer> extends PermanentFaultCont
 
 const LARGE_BYTES = 70_000;
 const LARGEST_BYTES = 1_000_000;
+/** How long a healthy majority may be without a leader, in election timeouts. */
+const OUTAGE_MAX = 6;
 
 /**
  * Scenes whose properties hold at every moment, and not only after a recovery. Each starts in a
@@ -50,6 +52,73 @@ export class Scenes<V extends FaultyServer> {
     this.#context.count(`scene ${scene}`);
     this.#context.trace.line(0, `the scene ${scene} begins`);
     yield* this[scene]();
+  }
+
+  /**
+   * The leader's last writes reach only some servers, and it may crash. Links of a minority that
+   * includes it are closed, silent or one-way.
+   *
+   * Commits must be at most 6 apart, which is 3 s with the default timing.
+   */
+  *partialPartition(): Events {
+    const context = this.#context;
+    const { random, servers, network } = context;
+    const leader = this.#leader();
+    const followers = random.shuffled(this.#followers());
+    const minority = [leader, ...followers].slice(0, Math.floor((servers.length - 1) / 2));
+    const commits = new Progress();
+    const cut = (a: V, b: V): void => {
+      const bothWays = random.shuffled<Link>([
+        [a.id, b.id],
+        [b.id, a.id],
+      ]);
+      const links = bothWays.slice(0, random.between(1, 2));
+      context.trace.line(0, `nothing gets from ${links.map((link) => link.join(' to ')).join(', ')}`);
+      network.cut(links, random.chance(0.25));
+    };
+    const cutRate = random.between(3, 7) / 10;
+    for (const server of minority.slice(1)) {
+      for (const other of followers.slice(followers.indexOf(server) + 1))
+        if (random.chance(cutRate)) cut(server, other);
+    }
+    for (const follower of followers) {
+      if (random.chance(cutRate)) cut(leader, follower);
+      context.write(1, 10);
+      yield* this.#runFor(random.fraction() / servers.length);
+    }
+    if (random.chance(0.5)) context.crash(leader);
+    for (let now = 0; now < 3 * OUTAGE_MAX; now += STEP) {
+      commits.record(now, context.committed());
+      const isInTime = now - commits.changedAt <= OUTAGE_MAX;
+      this.#require(isInTime, 'election-is-short', `no write commits for ${OUTAGE_MAX} election timeouts`);
+      yield* this.#runFor(STEP);
+    }
+  }
+
+  /**
+   * The leader crashes again and again. It has the fastest disk, and is back before the others have
+   * established an epoch.
+   *
+   * It must not lead again.
+   */
+  *leaderInCrashLoop(): Events {
+    const context = this.#context;
+    const { random, electionTimeout } = context;
+    const victim = this.#leader();
+    // Slower disks count as stalled at times, and the others are then no quorum without the victim.
+    const sync = random.pick([0.1, 0.2, 0.25]);
+    for (const server of this.#followers()) context.slowDownDisk(server, Math.ceil(sync * electionTimeout));
+    yield* this.#runFor(4);
+    for (let crashes = 0; crashes < 4; crashes++) {
+      context.crash(victim);
+      yield* this.#runFor(sync * random.fraction());
+      victim.start();
+      for (let left = random.between(1, 4); left > 0; left -= STEP) {
+        yield* this.#runFor(STEP);
+        this.#require(!victim.isLeading, 'crash-loop-loses', `server ${victim.id} leads again after its crash`);
+      }
+    }
+    yield* this.#expectReads('election-is-short', 2 * OUTAGE_MAX, OUTAGE_MAX);
   }
 
   /**

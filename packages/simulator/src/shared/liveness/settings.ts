@@ -16,8 +16,10 @@ export const PERMANENT_FAULTS = [
 
 export type PermanentFault = (typeof PERMANENT_FAULTS)[number];
 
-/** Scripted scenes with slow links, or without a healthy majority. See `Scenes`. */
+/** Scripted scenes with tighter bounds, slow links, or no healthy majority. See `Scenes`. */
 export const SCENES = [
+  'partialPartition',
+  'leaderInCrashLoop',
   'largeWrites',
   'slowFollower',
   'slowLeader',
@@ -74,8 +76,13 @@ export function drawLiveness(seed: number): LivenessSettings {
     interruptionAfter: random.pick([0.5, 3, 8]) * random.fraction(),
     readsHang: random.chance(0.5),
     movesLeader: random.chance(0.5),
-    scene: healthySync === 0 && random.chance(0.25) ? random.pick(SCENES) : undefined,
+    scene: healthySync === 0 && random.chance(0.4) ? drawScene(random) : undefined,
   };
+}
+
+/** Partitions have far more variants than the other scenes. */
+function drawScene(random: Random): Scene {
+  return random.chance(0.25) ? 'partialPartition' : random.pick(SCENES);
 }
 
 /** Variants of the settings with one fault less, for the minimiser. */
