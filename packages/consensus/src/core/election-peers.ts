@@ -9,10 +9,16 @@ export class ElectionPeers {
   readonly #ctx: CoreContext;
   /** The tick from which each connected peer counts as silent. */
   readonly #silentFrom = new Map<ServerId, number>();
+  /** If the others have elected nobody by this tick, they need the reconnected peers after all. */
+  readonly #includesAllFrom: number;
 
-  /** @param silent - A peer that is connected, but already known to be silent. */
-  constructor(ctx: CoreContext, silent: ServerId | undefined) {
+  /**
+   * @param silent - A peer that is connected, but already known to be silent.
+   * @param deferTicks - How long this server waits before it stands. The others may wait as long.
+   */
+  constructor(ctx: CoreContext, silent: ServerId | undefined, deferTicks: number) {
     this.#ctx = ctx;
+    this.#includesAllFrom = ctx.now + deferTicks + 2 * ctx.ticks.election;
     for (const peer of ctx.reachable) if (peer !== silent) this.onPeerUp(peer);
   }
 
@@ -46,6 +52,6 @@ export class ElectionPeers {
       heard.add(peer);
       if (now - (lostAt.get(peer) ?? -Infinity) >= steadyTicks) steady.add(peer);
     }
-    return canElect(steady) ? steady : heard;
+    return now < this.#includesAllFrom && canElect(steady) ? steady : heard;
   }
 }
