@@ -1,6 +1,9 @@
 import type { CoreContext } from './core-context.js';
 import type { ServerId } from './server-id.js';
 
+/** A write in progress, and one behind it that includes the hard state. */
+const PENDING_SYNCS_MAX = 4;
+
 /**
  * Rule 3 of the election: decides which peers a looking server includes, and which it leaves out.
  * It exchanges votes with all of them, but neither counts on one that is left out nor votes for it.
@@ -9,6 +12,8 @@ export class ElectionPeers {
   readonly #ctx: CoreContext;
   /** The tick from which each connected peer counts as silent. */
   readonly #silentFrom = new Map<ServerId, number>();
+  /** Until this tick, a peer whose disk is as slow as this one may be finishing its writes. */
+  readonly #awaitsDisksUntil: number;
   /** If the others have elected nobody by this tick, they need the reconnected peers after all. */
   readonly #includesAllFrom: number;
 
@@ -18,6 +23,7 @@ export class ElectionPeers {
    */
   constructor(ctx: CoreContext, silent: ServerId | undefined, deferTicks: number) {
     this.#ctx = ctx;
+    this.#awaitsDisksUntil = ctx.now + PENDING_SYNCS_MAX * ctx.disk.syncTicks;
     this.#includesAllFrom = ctx.now + deferTicks + 2 * ctx.ticks.election;
     for (const peer of ctx.reachable) if (peer !== silent) this.onPeerUp(peer);
   }
@@ -36,22 +42,20 @@ export class ElectionPeers {
   }
 
   /**
-   * Returns the peers that are not silent. One that has just reconnected may be in a crash loop,
-   * and would win after every restart. It is left out too if the others can do without it.
+   * Returns the peers that are not silent. One that has just reconnected may be in a crash loop, and
+   * would win after every restart. It is left out too if the others can do without it.
    *
-   * @param canElect - Whether this server and these peers are a quorum that has every commit.
+   * @param takesPart - Whether a peer is looking, and its vote for this server would count.
    */
-  included(canElect: (peers: ReadonlySet<ServerId>) => boolean): ReadonlySet<ServerId> {
-    const { now, ticks, lostAt } = this.#ctx;
+  included(takesPart: (peer: ServerId) => boolean): ReadonlySet<ServerId> {
+    const { id, now, ticks, lostAt, quorums, standing, currentEpoch } = this.#ctx;
+    const heard = new Set(this.#silentFrom.keys().filter((peer) => now < this.#silentFrom.get(peer)!));
+    // Only a quorum of voters with a history has every commit. Empty servers must hear everybody.
+    if (standing !== 'voter' || currentEpoch === 0 || now >= this.#includesAllFrom) return heard;
     // That is long enough for a server with a slow disk to stand and win.
-    const steadyTicks = ticks.sync + 2 * ticks.election;
-    const heard = new Set<ServerId>();
-    const steady = new Set<ServerId>();
-    for (const [peer, silentFrom] of this.#silentFrom) {
-      if (now >= silentFrom) continue;
-      heard.add(peer);
-      if (now - (lostAt.get(peer) ?? -Infinity) >= steadyTicks) steady.add(peer);
-    }
-    return now < this.#includesAllFrom && canElect(steady) ? steady : heard;
+    const steadySince = now - ticks.sync - 2 * ticks.election;
+    const steady = new Set(heard.values().filter((peer) => (lostAt.get(peer) ?? -Infinity) <= steadySince));
+    const canVote = (peer: ServerId): boolean => steady.has(peer) && (now < this.#awaitsDisksUntil || takesPart(peer));
+    return quorums.isQuorum((peer) => peer === id || canVote(peer)) ? steady : heard;
   }
 }

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { createContext, takeSent } from '../testing/sample-core-context.js';
+import { createContext, takeSent, zxidOf } from '../testing/sample-core-context.js';
 import { CoreContext } from './core-context.js';
 import { compareVotes, countsFor, Election } from './election.js';
 import type { Notification, Vote } from './messages.js';
@@ -64,8 +64,10 @@ it.each([
 });
 
 /** Server 2 of five looks for a leader. Its history is that of `of(2, 4, 4, 11)`. */
-function lookAmong(peers: number[], lostPeers: number[] = []) {
-  const ctx = createContext({}, { voters: [1, 2, 3, 4, 5] });
+function lookAmong(peers: number[], lostPeers: number[] = [], voters = [1, 2, 3, 4, 5]) {
+  const members = [1, 2, 3, 4, 5].map((id) => ({ id, address: `server-${id}`, wantsVote: true }));
+  const list = { voters: [voters], members, removed: [], highestId: 5 };
+  const ctx = createContext({ memberLists: [{ zxid: zxidOf(4, 1), list }] });
   for (const peer of peers) ctx.reachable.add(peer);
   for (const peer of lostPeers) ctx.lostAt.set(peer, 0);
   const election = new Election(ctx, 0);
@@ -105,6 +107,15 @@ describe('rule 1: a server', () => {
     receive(1, SHORTER);
     receive(3, vote, changes);
     expect(election.vote.leader).toBe(leader);
+  });
+
+  it('that is an observer does not count on a peer that votes for a voter with the same history', () => {
+    const { ctx, election, receive } = lookAmong([1, 3], [], [1, 3, 4]);
+    ctx.waitingSince = -Infinity;
+    receive(1, SHORTER);
+    expect(election.vote.leader).toBe(2);
+    receive(3, of(4, 4, 4, 11));
+    expect(election.vote.leader).toBe(0);
   });
 
   it('stands only while its quorum is connected', () => {
@@ -192,22 +203,63 @@ describe('rule 3: a server', () => {
     expect(election.vote.leader).toBe(leader);
   });
 
-  it('includes a reconnected peer again once it has stayed connected', () => {
+  it('includes a reconnected peer that has stayed connected since', () => {
+    const { ctx, election, receive } = lookAmong([1, 3, 5]);
+    const steadyTicks = ctx.ticks.sync + 2 * ctx.ticks.election;
+    const votes = [1 - steadyTicks, -steadyTicks].map((lostAt) => {
+      ctx.lostAt.set(5, lostAt);
+      for (const peer of [1, 3]) receive(peer, SHORTER);
+      receive(5, of(5, 4, 4, 12));
+      return election.vote.leader;
+    });
+    expect(votes).toEqual([2, 5]);
+  });
+
+  it('does not count on a peer that has not voted to do without a reconnected one', () => {
+    const { election, receive } = lookAmong([1, 3, 5], [5]);
+    receive(1, SHORTER);
+    receive(5, of(5, 4, 4, 12));
+    expect(election.vote.leader).toBe(5);
+  });
+
+  it('includes a reconnected peer if the others have elected nobody in two election timeouts', () => {
     const { ctx, election, receive, tick } = lookAmong([1, 3, 5], [5]);
     const receiveAll = () => {
       for (const peer of [1, 3]) receive(peer, SHORTER);
       receive(5, of(5, 4, 4, 12));
     };
-    tick(ctx.ticks.sync + 2 * ctx.ticks.election - 1, receiveAll);
+    tick(2 * ctx.ticks.election - 1, receiveAll);
     expect(election.vote.leader).toBe(2);
     tick(1, receiveAll);
     expect(election.vote.leader).toBe(5);
   });
 });
 
-it('a server starts a new round if a peer keeps a vote for it that it has taken back', () => {
-  const { ctx, election, receive, tick } = lookAmong([1]);
-  receive(1, of(2, 4, 4, 11));
-  tick(ctx.ticks.resendMin);
-  expect(election.round).toBe(2);
+describe('beside a peer of release 0.14, a server', () => {
+  it('starts a new round if that keeps a vote for it that it has taken back', () => {
+    const { ctx, election, receive, tick } = lookAmong([1]);
+    receive(1, of(2, 4, 4, 11));
+    tick(ctx.ticks.resendMin);
+    expect(election.round).toBe(2);
+  });
+
+  it.each([
+    ['stands towards an empty one if the empty servers may be a quorum', [], 2],
+    ['does not stand towards an empty one if they are a minority', [3, 4], 0],
+  ])('%s', (_name, voters, leader) => {
+    const { election, receive, lastSentTo } = lookAmong([1]);
+    for (const voter of voters) receive(voter, of(0, 4, 4, 12));
+    receive(1, of(1, 0, 0, 0), { standing: 'fresh' });
+    expect(election.vote.leader).toBe(0);
+    expect(lastSentTo(1)).toMatchObject({ vote: of(leader, 4, 4, 11) });
+  });
+
+  it('does not respond at once to a leader that its vote for a third server may have deposed', () => {
+    const { receive, lastSentTo } = lookAmong([3, 4]);
+    receive(4, of(4, 4, 4, 12));
+    receive(3, of(3, 4, 4, 10), { state: 'leading' });
+    expect(lastSentTo(3)).toMatchObject({ vote: { leader: 4 } });
+    receive(3, of(3, 4, 4, 10), { round: 2 });
+    expect(lastSentTo(3)).toBeUndefined();
+  });
 });

@@ -34,6 +34,7 @@ const LARGE_BYTES = 70_000;
 const LARGEST_BYTES = 1_000_000;
 /** How long a healthy majority may be without a leader, in election timeouts. */
 const OUTAGE_MAX = 6;
+const WINS_MAX = 3;
 
 /**
  * Scenes whose properties hold at every moment, and not only after a recovery. Each starts in a
@@ -96,29 +97,25 @@ export class Scenes<V extends FaultyServer> {
   }
 
   /**
-   * The leader crashes again and again. It has the fastest disk, and is back before the others have
-   * established an epoch.
+   * A server crashes whenever it has served as the leader. It has the only fast disk, and is back
+   * before the others have elected one of themselves.
    *
-   * It must not lead again.
+   * It may win by a race of the votes, but not `WINS_MAX` times in a row.
    */
   *leaderInCrashLoop(): Events {
     const context = this.#context;
     const { random, electionTimeout } = context;
     const victim = this.#leader();
-    // Slower disks count as stalled at times, and the others are then no quorum without the victim.
-    const sync = random.pick([0.1, 0.2, 0.25]);
+    const sync = random.pick([0.3, 0.5, 0.6]);
     for (const server of this.#followers()) context.slowDownDisk(server, Math.ceil(sync * electionTimeout));
     yield* this.#runFor(4);
-    for (let crashes = 0; crashes < 4; crashes++) {
+    for (let wins = 0; victim.isLeading; wins++) {
+      this.#require(wins < WINS_MAX, 'crash-loop-loses', `server ${victim.id} keeps winning after its crashes`);
       context.crash(victim);
       yield* this.#runFor(sync * random.fraction());
       victim.start();
-      for (let left = random.between(1, 4); left > 0; left -= STEP) {
-        yield* this.#runFor(STEP);
-        this.#require(!victim.isLeading, 'crash-loop-loses', `server ${victim.id} leads again after its crash`);
-      }
+      yield* this.#expectReads('election-is-short', 3 * OUTAGE_MAX, 2 * OUTAGE_MAX);
     }
-    yield* this.#expectReads('election-is-short', 2 * OUTAGE_MAX, OUTAGE_MAX);
   }
 
   /**
