@@ -25,12 +25,23 @@ export class ElectionPeers {
     this.#ctx = ctx;
     this.#awaitsDisksUntil = ctx.now + PENDING_SYNCS_MAX * ctx.disk.syncTicks;
     this.#includesAllFrom = ctx.now + deferTicks + 2 * ctx.ticks.election;
-    for (const peer of ctx.reachable) if (peer !== silent) this.onPeerUp(peer);
+    for (const peer of ctx.reachable) if (peer !== silent) this.#ask(peer);
   }
 
-  /** A peer responds to the first vote at once, so it gets less time than between later votes. */
   onPeerUp(peer: ServerId): void {
-    this.#silentFrom.set(peer, this.#ctx.now + this.#ctx.ticks.election / 2);
+    this.#ask(peer);
+  }
+
+  /**
+   * A peer responds to the first vote at once, so it gets less time than between later votes. That
+   * time does not start again with each attempt, or two servers that count on silent peers could
+   * take turns to stand forever (liveness seed 31003423).
+   */
+  #ask(peer: ServerId): void {
+    const { now, ticks, unansweredSince } = this.#ctx;
+    const since = unansweredSince.get(peer) ?? now;
+    unansweredSince.set(peer, since);
+    this.#silentFrom.set(peer, since + ticks.election / 2);
   }
 
   onPeerLost(peer: ServerId): void {

@@ -172,6 +172,14 @@ describe('rule 3: a server', () => {
     expect(lastSentTo(3)).toMatchObject({ standing: 'damaged' });
   });
 
+  it('does not count on a silent peer again after a failed attempt', () => {
+    const { ctx, election, tick } = lookAmong([1, 3]);
+    tick(ctx.ticks.election / 2);
+    const next = new Election(ctx, election.round);
+    next.start();
+    expect(next.vote.leader).toBe(0);
+  });
+
   it('leaves out its candidate after an election timeout of silence, until it hears it again', () => {
     const { ctx, election, receive, tick } = lookAmong([3]);
     receive(3, of(3, 4, 4, 12));

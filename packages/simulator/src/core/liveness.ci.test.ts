@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { drawLiveness } from '../shared/liveness/settings.js';
 import { runMany } from '../shared/run-many.js';
 import { CORE_LEVEL } from './simulation-level.js';
 
@@ -8,7 +9,9 @@ it('a leader whose disk is exactly six times slower than the others may commit a
 });
 
 it('permanent faults spare a quorum of a member list that is committed but not yet applied', async () => {
-  const { failures } = await runMany(CORE_LEVEL, { from: 1_008_469_749, seeds: 1, liveness: true });
+  const from = 1_008_469_749;
+  const override = { liveness: { ...drawLiveness(from), scene: undefined } };
+  const { failures } = await runMany(CORE_LEVEL, { from, seeds: 1, liveness: true, override });
   expect(failures.map(({ failure }) => failure?.message)).toEqual([]);
 });
 

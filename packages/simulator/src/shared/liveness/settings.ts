@@ -16,10 +16,8 @@ export const PERMANENT_FAULTS = [
 
 export type PermanentFault = (typeof PERMANENT_FAULTS)[number];
 
-/** Scripted scenes with tighter bounds, slow links, or no healthy majority. See `Scenes`. */
-export const SCENES = [
-  'partialPartition',
-  'leaderInCrashLoop',
+/** Scripted scenes with slow links, or without a healthy majority. */
+const SERVICE_SCENES = [
   'largeWrites',
   'slowFollower',
   'slowLeader',
@@ -28,6 +26,9 @@ export const SCENES = [
   'badDiskAndOutage',
   'stallAmongSlowDisks',
 ] as const;
+
+/** All scripted scenes. See `Scenes`. */
+export const SCENES = [...SERVICE_SCENES, 'partialPartition', 'leaderInCrashLoop'] as const;
 
 export type Scene = (typeof SCENES)[number];
 
@@ -76,13 +77,15 @@ export function drawLiveness(seed: number): LivenessSettings {
     interruptionAfter: random.pick([0.5, 3, 8]) * random.fraction(),
     readsHang: random.chance(0.5),
     movesLeader: random.chance(0.5),
-    scene: healthySync === 0 && random.chance(0.4) ? drawScene(random) : undefined,
+    scene: healthySync === 0 ? drawScene(random) : undefined,
   };
 }
 
-/** Partitions have far more variants than the other scenes. */
-function drawScene(random: Random): Scene {
-  return random.chance(0.25) ? 'partialPartition' : random.pick(SCENES);
+function drawScene(random: Random): Scene | undefined {
+  if (random.chance(0.25)) return random.pick(SERVICE_SCENES);
+  // Partitions have far more variants than the other scenes.
+  if (random.chance(0.2)) return 'partialPartition';
+  return random.chance(0.05) ? 'leaderInCrashLoop' : undefined;
 }
 
 /** Variants of the settings with one fault less, for the minimiser. */
