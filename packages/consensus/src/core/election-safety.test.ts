@@ -1,6 +1,7 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { createContext, zxidOf } from '../testing/sample-core-context.js';
 import { Election } from './election.js';
+import { Leader } from './leader/leader.js';
 import type { Notification } from './messages.js';
 
 function voteFor(leader: number): Notification {
@@ -58,4 +59,69 @@ it('a server that has stopped follows nobody', () => {
   ctx.retired = true;
   new Election(ctx, 0).onNotification(3, { ...voteFor(3), state: 'leading' });
   expect(ctx.transition).toBeUndefined();
+});
+
+describe.each([
+  ['an empty server', 0],
+  ['a server that has only promised the first epoch', 1],
+])('%s', (_name, acceptedEpoch) => {
+  const createEmpty = () =>
+    createContext({ acceptedEpoch, currentEpoch: 0, lastZxid: zxidOf(0, 0) }, { voters: [1, 2, 3, 4, 5] });
+  const emptyVoteFor = (leader: number): Notification => ({
+    ...voteFor(leader),
+    vote: { leader, epoch: 0, zxid: zxidOf(0, 0) },
+    standing: 'fresh',
+  });
+
+  it.each([false, true])('counts on empty peers only while it hears of no data (it does: %s)', (hearsOfData) => {
+    const ctx = createEmpty();
+    ctx.now = 10 * ctx.ticks.election;
+    const election = new Election(ctx, 0);
+    if (hearsOfData) election.onNotification(5, voteFor(0));
+    for (const peer of [1, 3]) election.onNotification(peer, emptyVoteFor(ctx.id));
+    ctx.now += ctx.ticks.settle;
+    election.onTick();
+    expect(ctx.transition).toEqual(hearsOfData ? undefined : { to: 'leading' });
+  });
+
+  it('gives up its bootstrap as the leader when a server with data votes', () => {
+    const ctx = createEmpty();
+    const leader = new Leader(ctx);
+    if (acceptedEpoch > 0)
+      leader.onMessage(1, { kind: 'followerInfo', attempt: 1, acceptedEpoch: 0, standing: 'fresh' });
+    leader.onLooking(emptyVoteFor(3));
+    expect(ctx.transition).toBeUndefined();
+    leader.onLooking(voteFor(0));
+    expect(ctx.transition).toMatchObject({ to: 'looking' });
+  });
+});
+
+it.each(['looking', 'leading'] as const)(
+  'an empty server that hears of data supports no empty server that is %s',
+  (state) => {
+    const ctx = createContext({ acceptedEpoch: 0, currentEpoch: 0, lastZxid: zxidOf(0, 0) });
+    const election = new Election(ctx, 0);
+    election.onNotification(1, voteFor(0));
+    election.onNotification(3, {
+      ...voteFor(3),
+      state,
+      vote: { leader: 3, epoch: 0, zxid: zxidOf(0, 0) },
+      standing: 'fresh',
+    });
+    expect(election.vote.leader).toBe(0);
+    expect(ctx.transition).toBeUndefined();
+  },
+);
+
+it.each([
+  [1, undefined],
+  [3, 'looking'],
+])('a leader without an epoch yields only to a better one: server %i', (rival, role) => {
+  const ctx = createContext();
+  new Leader(ctx).onLeading(rival, {
+    ...voteFor(rival),
+    state: 'leading',
+    vote: { leader: rival, epoch: 4, zxid: ctx.last },
+  });
+  expect(ctx.transition?.to).toBe(role);
 });

@@ -118,6 +118,14 @@ describe('rule 1: a server', () => {
     expect(election.vote.leader).toBe(0);
   });
 
+  it('keeps counting on a peer that has elected a server which still looks', () => {
+    const { election, receive } = lookAmong([1, 3]);
+    receive(3, of(3, 4, 4, 10));
+    receive(1, of(3, 4, 4, 10));
+    receive(1, of(3, 4, 4, 10), { state: 'following' });
+    expect(election.vote.leader).toBe(2);
+  });
+
   it('stands only while its quorum is connected', () => {
     const { election } = lookAmong([1, 3]);
     expect(election.vote.leader).toBe(2);
@@ -251,15 +259,13 @@ describe('beside a peer of release 0.14, a server', () => {
     expect(election.round).toBe(2);
   });
 
-  it.each([
-    ['stands towards an empty one if the empty servers may be a quorum', [], 2],
-    ['does not stand towards an empty one if they are a minority', [3, 4], 0],
-  ])('%s', (_name, voters, leader) => {
+  it('that does not stand sends an empty one a vote that beats only empty servers', () => {
     const { election, receive, lastSentTo } = lookAmong([1]);
-    for (const voter of voters) receive(voter, of(0, 4, 4, 12));
     receive(1, of(1, 0, 0, 0), { standing: 'fresh' });
     expect(election.vote.leader).toBe(0);
-    expect(lastSentTo(1)).toMatchObject({ vote: of(leader, 4, 4, 11) });
+    const { vote } = lastSentTo(1) as Notification;
+    expect(compareVotes(vote, of(5, 0, 0, 0))).toBeGreaterThan(0);
+    expect(compareVotes(vote, of(1, 1, 0, 0))).toBeLessThan(0);
   });
 
   it('does not respond at once to a leader that its vote for a third server may have deposed', () => {
