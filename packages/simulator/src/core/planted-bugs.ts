@@ -200,7 +200,7 @@ export const PLANTED_BUGS: readonly PlantedBug<Settings>[] = [
   bug('disk-takes-log-for-committed', 1, 300, 'ZOOKEEPER-2355, 4837'),
   bug('driver-saves-undurable-state', 180, 800, 'ZOOKEEPER-2355', SNAPSHOTS_AHEAD_OF_DISK),
   bug('driver-applies-any-disk-block', 280, 800, 'ZOOKEEPER-4925'),
-  bug('driver-tells-old-snapshots', 3770, 100, '', SNAPSHOTS_IN_A_ROW),
+  bug('driver-tells-old-snapshots', 4700, 100, '', SNAPSHOTS_IN_A_ROW),
   bug('disk-loses-a-flush', 1, 200, 'ZOOKEEPER-4882'),
   bug('disk-damage-taken-for-torn-tail', 50, 400, 'ZOOKEEPER-4846'),
   bug('election-ignores-leaders', 1, 200, 'ZOOKEEPER-1419, 1732'),

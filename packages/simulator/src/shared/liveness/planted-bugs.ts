@@ -46,7 +46,7 @@ function partitionBug(name: string): LivenessBug {
 /** One bug for each part of the election's three rules. They need many seeds of the core level. */
 export const PLANTED_ELECTION_BUGS: readonly LivenessBug[] = [
   partitionBug('stand-without-quorum'),
-  partitionBug('adopt-relayed-votes'),
+  { ...partitionBug('adopt-relayed-votes'), from: 480 },
   partitionBug('silent-peer-is-included'),
   partitionBug('left-out-peer-is-not-told'),
   bug('reconnected-peer-is-included', ['crash-loop-loses'], { scene: 'leaderInCrashLoop' }),
