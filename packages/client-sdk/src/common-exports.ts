@@ -79,7 +79,7 @@ export { previewSchedule, type PreviewOptions, type SchedulePreview } from './re
 export { Schedules, type CancelOptions, type RetryOptions } from './recipes/schedule/admin/schedules.js';
 export type { JobExpression } from './recipes/schedule/planning/cron-disagreement.js';
 export type { JobProblem, JobRun, JobStatus } from './recipes/schedule/admin/job-status.js';
-export { Semaphore, withPermit } from './recipes/semaphore.js';
+export { Semaphore, withPermit, type Permits, type WeightOption } from './recipes/semaphore.js';
 export { ServiceDirectory, type Instance, type ServiceView } from './recipes/service-discovery.js';
 export {
   lockHolder,

@@ -17,4 +17,5 @@ export {
   jobStates,
   lastRunOf,
 } from './texts/job-summary.js';
+export { describeBacklog } from './texts/semaphore-backlog.js';
 export { shellQuote } from './texts/shell-quote.js';

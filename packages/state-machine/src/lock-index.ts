@@ -4,7 +4,7 @@ import type { ChangeHistory } from './history/change-history.js';
 import { ChangeView } from './history/change-view.js';
 import type { ZnodeStateMachine } from './znode-state-machine.js';
 import { conflictsAmong, UNKNOWN_KIND } from './locks/lock-kinds.js';
-import { classify, isJobQueue, matchesFilter, semaphoreOf, type SemaphorePaths } from './locks/lock-names.js';
+import { classify, isJobQueue, matchesFilter, noteOf, semaphoreOf, type SemaphorePaths } from './locks/lock-names.js';
 import { LockQueue, type LockEntry } from './locks/lock-queue.js';
 
 /** Which locks {@link LockIndex.list} returns. */
@@ -33,6 +33,10 @@ export interface LockAnswer {
   readonly waiterCount: number;
   /** The kinds of lock on this path that do not all wait for each other. */
   readonly conflictingKinds?: string[];
+  /** The largest limit that the waiters of a semaphore report, if any does. */
+  readonly limit?: number;
+  /** About how many calls those waiters have. */
+  readonly waitingCalls?: number;
 }
 
 /** The limits on the work of one `advance` call. Each takes about a millisecond. */
@@ -43,6 +47,9 @@ const SIBLINGS_MAX = 32;
 /** The maximum total weight (see `weightOf`) of the locks that one page examines. */
 const PAGE_WEIGHT_MAX = 20_000;
 const PAGE_ENTRIES_MAX = 500;
+/** How many entries of a semaphore are read for its backlog, and the weight of each read. */
+const NOTES_MAX = 1_000;
+const NOTE_WEIGHT = 4;
 /**
  * The maximum total weight of all entries, which limits the memory of the index to about 100 MB.
  */
@@ -123,6 +130,7 @@ export class LockIndex {
       if (!matchesFilter((semaphore ?? queue).path, query.contains)) continue;
       const lock = semaphore ? this.#describeSemaphore(semaphore, prefix, query) : this.#describe(queue, prefix, query);
       if (lock === undefined) continue;
+      if (semaphore) examined += NOTE_WEIGHT * Math.min(lock.waiterCount, NOTES_MAX);
       entries += lock.holders.length + lock.waiters.length;
       if (locks.length === query.locksMax || (entries > PAGE_ENTRIES_MAX && locks.length > 0))
         return { locks, next: queue.key };
@@ -171,7 +179,21 @@ export class LockIndex {
       waiters: waiting.slice(0, entriesMax).map((entry) => ({ ...entry, mode: 'permit' })),
       holderCount,
       waiterCount: waiting.length,
+      ...this.#backlogOf(waiting),
     };
+  }
+
+  /** The entries that are not read are taken to have as many calls as those that are. */
+  #backlogOf(waiting: readonly LockEntry[]): Pick<LockAnswer, 'limit' | 'waitingCalls'> {
+    const read = waiting.slice(0, NOTES_MAX);
+    // One write creates several entries for a session, which keeps only the first up to date.
+    const firsts = read.filter(({ czxid }, at) => at === 0 || compareZxids(czxid, read[at - 1]!.czxid) !== 0);
+    const notes = firsts.map(({ path }) => noteOf(this.#state, path));
+    const limits = notes.flatMap((note) => note?.limit ?? []);
+    if (limits.length === 0) return {};
+    const calls = notes.reduce((sum, note) => sum + (note?.calls ?? 1), 0);
+    const waitingCalls = Math.min(Math.round((calls * waiting.length) / read.length), 2 ** 32 - 1);
+    return { limit: Math.max(...limits), waitingCalls };
   }
 
   #firstFrom(key: string): number {

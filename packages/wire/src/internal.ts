@@ -7,8 +7,11 @@ export {
   lockEntryOf,
   nextEntryNumber,
   parseEntryName,
-  SEMAPHORE_ENTRY_DATA,
+  formatSemaphoreNote,
+  parseSemaphoreNote,
+  SEMAPHORE_NOTE_BYTES_MAX,
   type EntryName,
+  type SemaphoreNote,
 } from './paths/lock-entries.js';
 export { PING_RECEIVING } from './frames/call-frames.js';
 export {

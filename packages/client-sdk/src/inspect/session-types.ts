@@ -105,6 +105,13 @@ export interface LockInfo {
    * `Curator mutex` and `zkl write lock`. A waiter may then be a second holder.
    */
   readonly conflictingKinds?: readonly string[] | undefined;
+  /**
+   * The number of permits of a semaphore, as its waiters report it: the largest, if they differ.
+   * Undefined without a waiter, and unless it and the server are of 0.15 or later.
+   */
+  readonly limit?: number | undefined;
+  /** About how many calls wait. Set together with `limit`. Both can be two seconds old. */
+  readonly waitingCalls?: number | undefined;
 }
 
 /** Options of {@link Inspector.listLocks}. */

@@ -1,5 +1,5 @@
 import type { Stat } from '@zkl/wire';
-import { lockEntryOf, SEMAPHORE_ENTRY_DATA } from '@zkl/wire/internal';
+import { lockEntryOf, parseSemaphoreNote, SEMAPHORE_NOTE_BYTES_MAX, type SemaphoreNote } from '@zkl/wire/internal';
 import { isAssignment, WORKERS } from '../partition-assignment-mark.js';
 import { ELECTION_MARK } from '../election-parent-marker.js';
 import type { ExistsAnswer, NodeAnswer, ReadError } from '../read-result-types.js';
@@ -20,7 +20,7 @@ export function classify(
   if (KAZOO_LEASE_NAME.test(name) && statOf(state, parent + KAZOO_QUEUE)) return { kind: PERMIT_KIND, sequence: 0 };
   const entry = lockEntryOf(name, true);
   if (entry === undefined) return undefined;
-  const isWaiter = parent.endsWith(SDK_QUEUE) && hasMark(state, `${parent}/${name}`, SEMAPHORE_ENTRY_DATA);
+  const isWaiter = parent.endsWith(SDK_QUEUE) && noteOf(state, `${parent}/${name}`) !== undefined;
   const kind = isWaiter ? PERMIT_WAITER_KIND : kindOfPrefix(entry.prefix);
   return { kind, sequence: kind === PERMIT_KIND ? 0 : entry.number };
 }
@@ -95,6 +95,12 @@ export function hasRecipeValue(state: Znodes, path: string): boolean {
   if (hasMark(state, path, ELECTION_MARK) || isJobQueue(state, path)) return true;
   const workers = path.endsWith(`/${WORKERS}`) ? state.get(path) : undefined;
   return workers?.kind === 'node' && isAssignment(workers.data);
+}
+
+/** What the entry at `path` says about its session, if that waits for a permit. */
+export function noteOf(state: Znodes, path: string): SemaphoreNote | undefined {
+  const znode = (statOf(state, path)?.dataLength ?? Infinity) <= SEMAPHORE_NOTE_BYTES_MAX ? state.get(path) : undefined;
+  return znode?.kind === 'node' ? parseSemaphoreNote(String.fromCharCode(...(znode.data ?? []))) : undefined;
 }
 
 function statOf(state: Znodes, path: string): Stat | undefined {

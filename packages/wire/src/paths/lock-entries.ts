@@ -42,7 +42,30 @@ export function nextEntryNumber(parent: { readonly cversion: number; readonly nu
 }
 
 /**
- * The data of an entry in a semaphore's queue. While no permit is held, nothing else may tell such
- * an entry from that of a lock.
+ * How the data of an entry in a semaphore's queue begins. While no permit is held, nothing else may
+ * tell such an entry from that of a lock.
  */
-export const SEMAPHORE_ENTRY_DATA = 'semaphore';
+const SEMAPHORE_ENTRY_DATA = 'semaphore';
+
+/** What an entry in a semaphore's queue says about its session. */
+export interface SemaphoreNote {
+  /** Undefined for a client of 0.14, which does not report it. */
+  readonly limit: number | undefined;
+  /** About how many calls wait. */
+  readonly calls: number;
+}
+
+/** The length of the longest note, in bytes. */
+export const SEMAPHORE_NOTE_BYTES_MAX = 32;
+
+/** The calls are rounded to two digits, so that a long backlog rarely needs a new note. */
+export function formatSemaphoreNote(limit: number, calls: number): string {
+  return `${SEMAPHORE_ENTRY_DATA} ${Math.min(limit, 999_999_999)} ${Number(calls.toPrecision(2))}`;
+}
+
+/** Undefined for the data of any other entry. */
+export function parseSemaphoreNote(text: string): SemaphoreNote | undefined {
+  if (text === SEMAPHORE_ENTRY_DATA) return { limit: undefined, calls: 1 };
+  const found = /^semaphore (\d{1,9}) (\d{1,9})$/.exec(text);
+  return found === null ? undefined : { limit: Number(found[1]), calls: Number(found[2]) };
+}

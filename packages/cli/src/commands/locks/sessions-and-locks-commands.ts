@@ -1,5 +1,5 @@
 import { findDeadlocks, Inspector, type LockInfo, type SessionInfo } from '@zkl/client-sdk/inspect';
-import { conflictNote } from '@zkl/console/internal';
+import { conflictNote, describeBacklog } from '@zkl/console/internal';
 import { readZxid } from '@zkl/server/internal/command-line';
 import { escapeName } from '../../output/format-value.js';
 import { CommandError, UsageError } from '../../output/explain-error.js';
@@ -149,6 +149,10 @@ async function locks(
       ...items.flatMap((lock) => {
         const note = conflictNote(lock);
         return note === undefined ? [] : output.style.bad(`${escapeName(lock.path)}: ${note}`);
+      }),
+      ...items.flatMap((lock) => {
+        const backlog = describeBacklog(lock);
+        return backlog === undefined ? [] : `${escapeName(lock.path)}: ${backlog}`;
       }),
       ...deadlocks.map((paths) =>
         output.style.bad(

@@ -18,7 +18,8 @@ export interface ClientLogFields {
    *   live value.
    * - `callback_failed`: a listener threw or rejected, or a partition handler did after its signal
    *   was aborted.
-   * - `invalid_data`: a service instance or an assignment of partitions is invalid, and is ignored.
+   * - `invalid_data`: a service instance, an assignment of partitions or the stored limit of a
+   *   semaphore is invalid, and is ignored.
    * - `recipe_failed`: a znode cannot be announced or released, a job cannot be scheduled, a mirror
    *   or a view has stopped, or the watch for `onLeader` failed.
    * - `handover_timed_out`: a close or an expired redlock stopped waiting for the client's writes,
@@ -31,6 +32,8 @@ export interface ClientLogFields {
    * - `waits_for_itself`: for `timeoutMs`, this process has run an election, a worker or an
    *   announcement twice, or waited for a lock that it holds. After a hot reload, close the old
    *   module's client.
+   * - `weight_above_limit`: a call needs more permits than a semaphore's stored limit, and waits
+   *   until that is raised.
    * - `watch_limit_reached`: held locks exceed the servers' limit on watches, so their deletion is
    *   noticed within a second instead of at once; once for each client.
    */

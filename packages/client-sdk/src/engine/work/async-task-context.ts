@@ -17,8 +17,8 @@ export interface Task {
   stuckMessage?: string;
   /** Why the function may have stopped early. If this is set, its return is not a success. */
   interruption?: { readonly reason: unknown };
-  /** Whether the task holds the lock, or a permit, below this parent znode through this client. */
-  readonly blocks?: (client: object, path: string) => boolean;
+  /** How many permits the task holds below this parent znode through this client: 1 for a lock. */
+  readonly blocks?: (client: object, path: string) => number;
 }
 
 /**

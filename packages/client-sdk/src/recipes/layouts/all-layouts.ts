@@ -38,6 +38,7 @@ export const LAYOUTS = {
   barrier: 'plain',
   counter: 'plain',
   'live-value': 'plain',
+  semaphore: 'plain',
   group: 'ephemeral',
   'leader-election': 'ephemeral',
   lease: 'ephemeral',
@@ -45,7 +46,6 @@ export const LAYOUTS = {
   'multi-lock': 'ephemeral',
   'persistent-ephemeral': 'ephemeral',
   'read-write-lock': 'ephemeral',
-  semaphore: 'ephemeral',
   'service-discovery': 'ephemeral',
   'with-lock': 'ephemeral',
 } as const satisfies Record<string, Layout | 'ephemeral' | 'plain'>;

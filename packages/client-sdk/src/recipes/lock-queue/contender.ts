@@ -33,6 +33,8 @@ export interface QueueOptions extends EntryOptions {
    * one watch instead of two, and `untilFree` may be true for an entry that was deleted.
    */
   readonly checksOwnEntry?: boolean | undefined;
+  /** The holder's further permits, which are watched and deleted with the entry. */
+  readonly others?: readonly OwnZnode[] | undefined;
 }
 
 /** The result of waiting for the blocking entry. */
@@ -194,7 +196,10 @@ export class Contender implements OwnZnode {
   hold(stop?: AbortSignal, listener?: SetListener): SessionHolding {
     const follow = (callback: OnLoss): (() => void) => {
       this.#deletionWatch ??= new DeletionWatch(this.#session, this, this.#seenAt, listener);
-      return this.#deletionWatch.subscribe(callback);
+      const stop = this.#deletionWatch.subscribe(callback);
+      const others = this.#options.others?.map((own) => new DeletionWatch(this.#session, own, own.czxid));
+      const stops = others?.map((watch) => watch.subscribe(callback));
+      return stops === undefined ? stop : () => [stop, ...stops].forEach((each) => each());
     };
     const { parentPath, holder } = this.#options;
     const leave = (handover: HandoverOptions | undefined): Promise<void> =>
@@ -208,6 +213,9 @@ export class Contender implements OwnZnode {
   /** Deletes the entry. Does nothing if it is already gone. */
   leave(): Promise<void> {
     this.#deletionWatch?.ignore();
+    const { others } = this.#options;
+    if (others !== undefined)
+      return Promise.all([this, ...others].map((own) => releaseZnode(this.#session, own))).then(() => undefined);
     if (!this.#isFirst || !this.#hasWaited) return releaseZnode(this.#session, this);
     return this.#leaveMarked().then((hasLeft) => (hasLeft ? undefined : releaseZnode(this.#session, this)));
   }

@@ -29,6 +29,8 @@ export interface EntryOptions {
   readonly data?: Uint8Array | string | undefined;
   /** The znodes whose stats the transaction reads after it has created the entry. */
   readonly reads?: readonly string[];
+  /** How many entries to create in a row. The result describes the last. Default: 1. */
+  readonly count?: number;
 }
 
 /** A queue entry that this client created. */
@@ -157,8 +159,8 @@ function joinTransaction(
 }
 
 /** Adds the steps that create an entry to a transaction. */
-export function addEntry(steps: Transaction, { parentPath, prefix, data, reads }: EntryOptions): void {
-  steps.create(`${parentPath}/${prefix}`, data ?? null, SEQUENTIAL);
+export function addEntry(steps: Transaction, { parentPath, prefix, data, reads, count = 1 }: EntryOptions): void {
+  for (let at = 0; at < count; at++) steps.create(`${parentPath}/${prefix}`, data ?? null, SEQUENTIAL);
   reads?.forEach((path) => steps.exists(path));
 }
 

@@ -31,7 +31,11 @@ interface Waiter extends User {
   readonly task: Task | undefined;
   /** How many holders it takes to block it. */
   readonly permits: number;
+  readonly isStuck: IsStuck | undefined;
 }
+
+/** Only for a semaphore: whether its holders in all processes wait for further permits. */
+type IsStuck = () => Promise<boolean>;
 
 /** The holders and waiters of one lock in this process. */
 class LocalLock {
@@ -51,9 +55,9 @@ class LocalLock {
     return this.#join(this.#holders, { diagnostics, order: this.#joined, kind, isReported: false });
   }
 
-  wait(diagnostics: Diagnostics, permits: number): () => void {
+  wait(diagnostics: Diagnostics, permits: number, isStuck: IsStuck | undefined): () => void {
     const task = enclosingTasks().find(({ path }) => path === this.#path);
-    return this.#join((this.#waiters ??= new Set()), { diagnostics, order: this.#joined, task, permits });
+    return this.#join((this.#waiters ??= new Set()), { diagnostics, order: this.#joined, task, permits, isStuck });
   }
 
   #join<T>(users: Set<T>, user: T): () => void {
@@ -79,19 +83,36 @@ class LocalLock {
   /** Considers the users that had joined when the timer started. */
   #check(joined: number): void {
     const holders = [...this.#holders].filter(({ order }) => order < joined);
+    const asked = new Set<IsStuck>();
     for (const waiter of this.#waiters ?? []) {
       const own = waiter.order < joined ? holders.filter((holder) => mayBeOwn(holder, waiter)) : [];
-      if (own.length < waiter.permits || own.every(({ isReported }) => isReported)) continue;
-      for (const holder of own) holder.isReported = true;
-      const advice = own.some(({ diagnostics }) => diagnostics === waiter.diagnostics)
-        ? 'it holds that lock. If the task that waits is the holder, it waits for ever: release the lock first'
-        : 'another of its clients holds that lock. After a hot reload, close the client of the old module';
-      const fields = { event: 'waits_for_itself', path: this.#path } as const;
-      waiter.diagnostics.report(fields, `This process waits for itself at ${this.#path}: ${advice}`);
+      if (own.every(({ isReported }) => isReported)) continue;
+      const { isStuck } = waiter;
+      if (own.length >= waiter.permits) this.#report(waiter, own);
+      else if (isStuck !== undefined && !asked.has(isStuck) && hasSameClient(own, waiter)) {
+        asked.add(isStuck);
+        isStuck()
+          .then((stuck) => stuck && this.#report(waiter, own))
+          .catch(() => undefined);
+      }
     }
     this.#timer = undefined;
     if (this.#joined > joined) this.#checkLater();
   }
+
+  #report(waiter: Waiter, own: readonly Holder[]): void {
+    for (const holder of own) holder.isReported = true;
+    const cure = waiter.isStuck ? 'take all its permits in one call, as with { weight: 2 }' : 'release the lock first';
+    const advice = hasSameClient(own, waiter)
+      ? `it holds that lock. If the task that waits is the holder, it waits for ever: ${cure}`
+      : 'another of its clients holds that lock. After a hot reload, close the client of the old module';
+    const fields = { event: 'waits_for_itself', path: this.#path } as const;
+    waiter.diagnostics.report(fields, `This process waits for itself at ${this.#path}: ${advice}`);
+  }
+}
+
+function hasSameClient(holders: readonly Holder[], waiter: Waiter): boolean {
+  return holders.some(({ diagnostics }) => diagnostics === waiter.diagnostics);
 }
 
 function mayBeOwn(holder: Holder, { diagnostics, order, task }: Waiter): boolean {
@@ -124,7 +145,7 @@ export function trackHolder(session: object, path: string, kind: HolderKind): ()
 }
 
 /** Reports the caller's wait if holders that may be its own block it for the client's timeout. */
-export function trackWait(session: object, path: string, permits = 1): Disposable {
+export function trackWait(session: object, path: string, permits = 1, isStuck?: IsStuck): Disposable {
   const [lock, diagnostics] = localLock(session, path);
-  return { [dispose]: lock.wait(diagnostics, permits) };
+  return { [dispose]: lock.wait(diagnostics, permits, isStuck) };
 }

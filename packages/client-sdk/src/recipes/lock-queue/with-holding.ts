@@ -14,6 +14,8 @@ import { diagnosticsOf, drainOf } from '../internal/internals-of.js';
 import { refreshFor, SessionUse, type SharedSessionOptions } from '../internal/sessions/shared-session.js';
 import { waitLimitOf } from '../internal/until-aborted.js';
 
+const OPTIONS = ['endsWithConnection', 'ifAvailable', 'sessionTimeoutMs', 'data'];
+
 /** What one call asks for. */
 interface Request {
   readonly path: string;
@@ -31,6 +33,8 @@ export interface Holdable {
   readonly suffix: string;
   /** How many can hold it at a time. */
   readonly permits: number;
+  /** How many of those the call takes. Undefined if it has no such option. */
+  readonly weight?: number;
   take(session: Session, request: Request, signal: AbortSignal): Promise<SessionHolding | undefined>;
 }
 
@@ -46,7 +50,7 @@ export async function withHolding<T>(
   checkClient(kind.call, client, 'session');
   checkArguments(kind.signature, options, surplus);
   requirePath(path);
-  checkCallOptions(kind.call, options, ['endsWithConnection', 'ifAvailable', 'sessionTimeoutMs', 'data']);
+  checkCallOptions(kind.call, options, kind.weight === undefined ? OPTIONS : [...OPTIONS, 'weight']);
   if (typeof fn !== 'function')
     throw badArguments(`Invalid callback: ${describeValue(fn)}`, `Call ${kind.signature}`, path);
   const ifAvailable = flag('ifAvailable', options.ifAvailable, false);
@@ -54,7 +58,8 @@ export async function withHolding<T>(
   if (data !== undefined && typeof data !== 'string')
     throw badArguments(`Invalid data: ${describeValue(data)}`, 'Pass a string', path);
   const parentPath = path + kind.suffix;
-  if (enclosingTasks().filter((task) => task.blocks?.(client, parentPath)).length >= kind.permits) {
+  const { weight = 1 } = kind;
+  if (enclosingTasks().reduce((sum, task) => sum + (task.blocks?.(client, parentPath) ?? 0), weight) > kind.permits) {
     // A read of the queue would race with the release.
     if (ifAvailable) return undefined;
     if (options.timeoutMs === undefined) throw nestedError(kind, path);
@@ -65,8 +70,8 @@ export async function withHolding<T>(
   try {
     const held = await acquire(kind, use, { path, data, ifAvailable }, { signal, timeoutMs });
     if (held === undefined) return undefined;
-    const blocks = (via: object, at: string): boolean =>
-      via === client && at === parentPath && held.ended === undefined;
+    const blocks = (via: object, at: string): number =>
+      via === client && at === parentPath && held.ended === undefined ? weight : 0;
     const name = `The function of ${kind.call} for ${path}`;
     const work = new Work(drainOf(use.session!), { name, path: parentPath, blocks }, held);
     let value: T;
@@ -113,10 +118,11 @@ async function releaseAndThrow(held: SessionHolding, work: Work, error: unknown)
 }
 
 function nestedError({ call, suffix }: Holdable, path: string): Error {
-  const where = suffix === '' ? 'a function that holds this lock' : 'functions that hold all its permits';
+  const where = suffix === '' ? 'a function that holds this lock' : 'functions that hold the permits it needs';
+  const cure = suffix === '' ? 'Call the inner function directly' : 'Take all permits in one call with { weight }';
   return badArguments(
     `${call} was called for ${path} inside ${where}, and would wait for itself`,
-    'Call the inner function directly, or pass timeoutMs if the outer function does not await this call',
+    `${cure}, or pass timeoutMs if the outer function does not await this call`,
     path,
   );
 }

@@ -1,20 +1,24 @@
+import { formatSemaphoreNote } from '@zkl/wire/internal';
 import { captureContext, type Context } from '../../base/runtime/async-context.js';
+import { backgroundTimeout } from '../../base/runtime/keep-process-alive.js';
 import { onAbort } from '../../base/signals/on-abort.js';
 import type { Session } from '../../client/api/session.js';
 import { outsideTasks } from '../../engine/work/async-task-context.js';
 import { afterHandovers } from '../internal/handover.js';
 import type { SessionHolding } from '../internal/ownership/holding.js';
-import { internalsOf } from '../internal/internals-of.js';
+import { diagnosticsOf, internalsOf } from '../internal/internals-of.js';
 import { releaseZnode, RECIPE_CALL_OPTIONS, sendNow } from '../internal/ownership/own-znode.js';
 import { Contender } from '../lock-queue/contender.js';
 import { observedWait } from '../lock-queue/lock-telemetry.js';
 import { trackWait, type HolderKind } from '../lock-queue/self-deadlock.js';
 import type { OwnEntry } from '../lock-queue/create-entry.js';
-import { PermitQueue, type PermitQueueOptions } from './permit-queue.js';
+import { BATCH_MAX } from './limit.js';
+import { PermitQueue, type Count, type Join, type PermitQueueOptions, type Taking } from './permit-queue.js';
 
-/** Describes one call's permit. */
+/** Describes one call's permits. */
 export interface PermitRequest extends PermitQueueOptions {
   readonly holder: HolderKind;
+  readonly weight: number;
   readonly data?: string | undefined;
   /** The call is a try: it gets no permit unless one is free. */
   readonly ifAvailable?: boolean;
@@ -22,37 +26,42 @@ export interface PermitRequest extends PermitQueueOptions {
 
 interface Call {
   readonly data: string | undefined;
+  readonly weight: number;
+  /** Its number, or its default. */
+  readonly given: number;
   /** Makes the requests for this call a part of its trace. */
   readonly context: Context;
-  readonly resolve: (permit: OwnEntry | undefined) => void;
+  readonly resolve: (permits: OwnEntry[] | undefined) => void;
   readonly reject: (error: unknown) => void;
 }
 
-/** How many permits a session requests at once at most. */
-const BATCH_MAX = 100;
+/** How long a waiting session collects changes before it corrects the note in its entry. */
+const NOTE_MS = 2_000;
 
 const callsBySession = new WeakMap<object, Map<string, WaitingCalls>>();
 
-/** Takes a permit. Only a try can resolve with undefined. */
+/** Takes the permits of a call. Only a try can resolve with undefined. */
 export async function takePermit(
   session: Session,
   options: PermitRequest,
   signal: AbortSignal,
 ): Promise<SessionHolding | undefined> {
   signal.throwIfAborted();
-  // The wrappers of a session share its calls.
+  // The wrappers of a session share its calls. Those with a number must not see a stored limit.
   const owner = internalsOf(session).session ?? session;
   const known = callsBySession.get(owner) ?? new Map<string, WaitingCalls>();
-  const key = `${options.permits}${options.path}`;
+  const key = typeof options.permits + options.path;
   const calls = known.get(key) ?? new WaitingCalls(session, options, () => known.delete(key));
   callsBySession.set(owner, known.set(key, calls));
 
-  const permitOptions = { ...calls.queue.permitOptions, holder: options.holder };
-  using _ = options.ifAvailable ? undefined : trackWait(session, permitOptions.parentPath, options.permits);
+  const { permitOptions } = calls.queue;
+  const blockers = typeof options.permits === 'number' ? options.permits - options.weight + 1 : Infinity;
+  using _ = options.ifAvailable ? undefined : trackWait(session, permitOptions.parentPath, blockers, calls.isStuck);
   const granted = calls.add(options, signal);
-  const permit = await (options.ifAvailable ? granted : observedWait(session, permitOptions.parentPath, granted));
-  if (permit === undefined) return undefined;
-  const contender = new Contender(session, permitOptions, permit);
+  const permits = await (options.ifAvailable ? granted : observedWait(session, permitOptions.parentPath, granted));
+  if (permits === undefined) return undefined;
+  const others = permits.length > 1 ? permits.slice(1) : undefined;
+  const contender = new Contender(session, { ...permitOptions, holder: options.holder, others }, permits[0]!);
   try {
     await contender.untilFree(signal);
     session.signal.throwIfAborted();
@@ -64,43 +73,93 @@ export async function takePermit(
 }
 
 /**
- * The calls of one session that wait for one semaphore, oldest first. They share one queue entry,
- * so that a dead process occupies one permit for all of them.
+ * The calls of one session that wait for one semaphore, oldest first. While the session waits, it
+ * has the entries of one call, so that a dead process occupies few permits. At its turn it also
+ * asks for the spare permits, and withdraws the entries for those that another session got first.
  *
- * The entry belongs to no call, and a permit goes to whichever call is the oldest when it arrives.
+ * The entries belong to no call, and a permit goes to whichever call is the oldest when it arrives.
  * In an overloaded process the oldest call is always about to time out. If the entry or the permit
  * were given up with that call, the process would never get any work done.
  */
 class WaitingCalls {
   readonly queue: PermitQueue;
   readonly #session: Session;
+  readonly #path: string;
   readonly #onEnd: () => void;
   readonly #calls = new Set<Call>();
   /** Those of the calls that are tries. */
   readonly #tries = new Set<Call>();
-  /** Undefined also while a join or an exchange is in flight. */
-  #entry: OwnEntry | undefined;
+  /** The number or the default of the newest call. */
+  #given = 0;
+  /** Not all calls had the weight 1 and one number, so it matters which of them is the next. */
+  #isMixed = false;
+  /** What is left of the last join, without the entries whose exchange is in flight. */
+  #entries: OwnEntry[] = [];
+  /** Nothing has happened to the entries since their join, so its count still describes them. */
+  #isJoinNew = false;
+  /** The largest weight that was the next since the join. A larger one costs the session's place. */
+  #weight = 0;
+  /** The data of the first entry. */
+  #note = '';
+  #noteTimer: ReturnType<typeof setTimeout> | undefined;
+  /** The limit that was last reported as too low for a call. */
+  #reportedLimit: number | undefined;
   /** Ends the wait of the current step. Undefined before the first step. */
   #wake: (() => void) | undefined;
 
   constructor(session: Session, options: PermitQueueOptions, onEnd: () => void) {
     this.queue = new PermitQueue(session, options);
     this.#session = session;
+    this.#path = options.path;
     this.#onEnd = onEnd;
   }
 
-  add({ data, ifAvailable }: PermitRequest, signal: AbortSignal): Promise<OwnEntry | undefined> {
-    const { promise, resolve, reject } = Promise.withResolvers<OwnEntry | undefined>();
-    const call = { data, context: captureContext(), resolve, reject };
+  add({ data, weight, permits, ifAvailable }: PermitRequest, signal: AbortSignal): Promise<OwnEntry[] | undefined> {
+    const { promise, resolve, reject } = Promise.withResolvers<OwnEntry[] | undefined>();
+    const given = typeof permits === 'number' ? permits : permits.default;
+    const call = { data, weight, given, context: captureContext(), resolve, reject };
+    const isChanged = this.#wake !== undefined && given !== this.#given;
+    this.#isMixed ||= isChanged || weight > 1;
+    this.#given = given;
     this.#calls.add(call);
     if (ifAvailable) this.#tries.add(call);
-    const stopListening = onAbort(signal, () => this.#remove(call).reject(signal.reason));
+    const stopListening = onAbort(signal, () => {
+      this.#remove(call).reject(signal.reason);
+      if (this.#isMixed) this.#wake?.();
+      this.#noteLater();
+    });
     if (this.#wake === undefined) void this.#serve();
-    else if (ifAvailable) this.#wake();
+    else if (ifAvailable || isChanged || this.#entries.length === 0) this.#wake();
+    else this.#noteLater();
     return promise.finally(stopListening);
   }
 
-  /** The last call takes the entry with it, before its caller can continue. */
+  /** Whether the session waits for holders that all wait too. A pause is not their fault. */
+  readonly isStuck = async (): Promise<boolean> => {
+    const [own] = this.#entries;
+    return own !== undefined && this.#limitOf(this.#next()) > 0 && (await this.queue.isStuck(own));
+  };
+
+  /** A larger number also applies to the calls that came before it, which would otherwise starve. */
+  #givenOf(call: Call | undefined): number {
+    return Math.max(call?.given ?? 0, this.#given);
+  }
+
+  #limitOf(call: Call | undefined): number {
+    return this.queue.stored?.value ?? this.#givenOf(call);
+  }
+
+  /** A call above a stored limit waits for a raise, and blocks nobody. A pause changes no order. */
+  #fits(call: Call): boolean {
+    return call.weight <= (this.#limitOf(call) || Infinity);
+  }
+
+  #next(): Call | undefined {
+    for (const call of this.#calls) if (this.#fits(call)) return call;
+    return undefined;
+  }
+
+  /** The last call takes the entries with it, before its caller can continue. */
   #remove(call: Call): Call {
     this.#calls.delete(call);
     this.#tries.delete(call);
@@ -109,9 +168,12 @@ class WaitingCalls {
   }
 
   #leave(): void {
-    if (this.#entry !== undefined) sendNow(this.#session, releaseZnode(this.#session, this.#entry));
-    this.#entry = undefined;
+    this.#release(this.#entries.splice(0));
     this.#wake?.();
+  }
+
+  #release(znodes: readonly OwnEntry[]): void {
+    if (znodes.length > 0) sendNow(this.#session, Promise.all(znodes.map((own) => releaseZnode(this.#session, own))));
   }
 
   /**
@@ -126,6 +188,7 @@ class WaitingCalls {
     } catch (error) {
       for (const call of this.#calls) this.#remove(call).reject(error);
     }
+    clearTimeout(this.#noteTimer);
     this.#leave();
     this.#onEnd();
   }
@@ -134,59 +197,154 @@ class WaitingCalls {
     const { queue } = this;
     const woken = Promise.withResolvers<void>();
     this.#wake = woken.resolve;
-    const own = this.#entry;
-    if (own !== undefined && queue.allowance(own) > 0) return await this.#exchange(own);
+    const [entries, tries, call] = [[...this.#entries], [...this.#tries], this.#next()];
+    const [own] = entries;
+    if (call !== undefined && entries.length < call.weight && tries.length < this.#calls.size)
+      return await this.#join(call);
+    const given = this.#givenOf(call);
+    const first = own !== undefined && this.#isJoinNew ? queue.firstCount(entries, given) : undefined;
+    this.#isJoinNew = false;
+    if (first !== undefined && this.#isDue(first)) return await this.#exchange(first);
     // A try may only be refused by a linearizable count that began after it, and after the releases
     // that the program made before it.
-    const tries = [...this.#tries];
-    if (own === undefined && tries.length < this.#calls.size) return void (this.#entry = await queue.join());
     const count = await (tries.length === 0
-      ? queue.count(own, own?.czxid)
-      : afterHandovers(this.#session, queue.permitOptions.parentPath, () => queue.count(own)));
-    if (this.#entry !== own || this.#calls.size === 0) return;
-    if (count === undefined) this.#entry = undefined;
-    else if (!count.isDue) {
-      for (const call of tries) this.#remove(call).resolve(undefined);
-      if (this.#entry !== undefined) await queue.untilChanged(this.#entry, count, woken.promise);
-    } else if (own === undefined) this.#entry = await queue.join();
-    else await this.#exchange(own);
+      ? queue.count(entries, given, own?.czxid)
+      : afterHandovers(this.#session, queue.permitOptions.parentPath, () => queue.count(entries, given)));
+    if (this.#entries[0] !== own || this.#calls.size === 0) return;
+    if (count === undefined) return this.#leave();
+    this.#reportOverweight();
+    if (this.#isDue(count)) return await this.#exchange(count);
+    const next = this.#next();
+    if (next !== undefined && this.#limitOf(next) !== count.limit) return;
+    if (next !== undefined && next.weight <= count.due) return await this.#join(next);
+    // A try may pass one that is refused, but no call that waits.
+    const isBlocked = next === undefined || !this.#tries.has(next);
+    for (const each of tries) if (isBlocked || each.weight > count.due) this.#remove(each).resolve(undefined);
+    if (this.#calls.size === 0 || this.#next() !== next || entries.length < (next?.weight ?? 0)) return;
+    this.#weight = next === undefined ? 0 : Math.max(this.#weight, next.weight);
+    this.#release(this.#entries.splice(this.#weight));
+    this.#noteLater();
+    await queue.untilChanged(this.#entries[0], count, woken.promise);
   }
 
-  async #exchange(own: OwnEntry): Promise<void> {
-    const { queue } = this;
-    const [first] = this.#calls;
-    const { data } = first!;
-    const countMax = Math.min(queue.allowance(own), BATCH_MAX);
-    let count = 0;
+  #isDue({ due }: Count): boolean {
+    return (this.#next()?.weight ?? Infinity) <= Math.min(due, this.#entries.length);
+  }
+
+  /** Entries cannot be added to a row, so a call that needs more starts again at the end. */
+  async #join(next: Call): Promise<void> {
+    this.#release(this.#entries.splice(0));
+    this.#weight = next.weight;
+    const join = { count: next.weight, data: this.#noteOf(next, this.#calls.size) };
+    this.#onJoined(await this.queue.join(join), join);
+  }
+
+  #onJoined(entries: OwnEntry[], { data }: Join): void {
+    this.#entries = entries;
+    this.#note = data;
+    this.#isJoinNew = true;
+  }
+
+  /** Takes the permits that are due, with one transaction for each call. */
+  async #exchange(count: Count): Promise<void> {
+    const [unused, failures] = [[] as OwnEntry[], new Map<Taking, unknown>()];
+    const take = async (taking: Taking): Promise<void> => {
+      const taken = await this.queue.take(taking, count).catch((error: unknown) => void failures.set(taking, error));
+      if (typeof taken === 'object') {
+        if (taken.joined !== undefined) this.#onJoined(taken.joined, taking.join!);
+        return this.#grant(taken.permits, taking.data);
+      }
+      // A call whose extra fails stays in line, and gets the error from an exchange.
+      if (taking.isExtra) failures.delete(taking);
+      else if (taken === 'limitChanged' || failures.has(taking)) unused.push(...taking.entries);
+      else this.#release(taking.entries);
+    };
+    await Promise.all(this.#plan(count).map(take));
+    if (this.#isJoinNew) this.#release(unused);
+    else this.#entries = [...unused, ...this.#entries].sort((a, b) => a.number - b.number);
+    // The data or the weight may be the cause, so other calls get their own attempt.
+    for (const [{ data, weight }, error] of failures)
+      for (const call of this.#calls) if (call.data === data && call.weight === weight) this.#remove(call).reject(error);
+  }
+
+  /**
+   * Assigns the entries that are due, and any extras, to the oldest calls. The session keeps entries
+   * for the call after those, or else its last exchange joins again.
+   */
+  #plan(count: Count): Taking[] {
+    const [entries, next] = [this.#entries, this.#next()!];
+    const extra = { entries: entries.slice(0, 1), isExtra: true };
+    const [served, sources] = [[] as Call[], [] as Pick<Taking, 'entries' | 'isExtra'>[]];
+    let { spare } = count;
+    let due = Math.min(count.due, entries.length);
+    let extras = count.aloneAt === undefined ? 0 : Math.min(spare, BATCH_MAX - entries.length);
+    let [following, wanted] = [undefined as Call | undefined, 0];
     for (const call of this.#calls) {
-      if (call.data !== data || count === countMax) break;
-      count += 1;
+      if (!this.#fits(call)) continue;
+      const { weight } = call;
+      // Extras must precede the exchanges, so they go to the oldest calls, whose weight they need.
+      if (weight !== next.weight) extras = 0;
+      if (following !== undefined || weight > Math.max(due, extras) || this.#limitOf(call) < this.#limitOf(next)) {
+        following ??= call;
+        if ((wanted += weight) >= BATCH_MAX) break;
+        continue;
+      }
+      served.push(call);
+      if (weight <= due) {
+        due -= weight;
+        sources.push({ entries: entries.splice(0, weight), isExtra: false });
+      } else {
+        extras -= weight;
+        spare -= weight;
+        sources.unshift(extra);
+      }
     }
-    this.#entry = undefined;
-    // A call whose extra fails stays in line, and gets the error from an exchange.
-    const extras = Array.from({ length: count - 1 }, () => queue.take(own, data, 'extra').catch(() => undefined));
-    const granted = Promise.all(extras.map(async (extra) => this.#grant((await extra)?.permit, data)));
-    try {
-      const kind = this.#calls.size > extras.length + 1 ? 'exchangeAndJoin' : 'exchange';
-      const taken = await queue.take(own, data, kind).finally(() => granted);
-      this.#entry = taken?.next;
-      this.#grant(taken?.permit, data);
-    } catch (error) {
-      // The first count of the entry does not include its extras, so it must not be used again.
-      this.#entry = { ...own, stats: undefined };
-      // The data may be the cause, so calls with other data get their own attempt.
-      for (const call of this.#calls) if (call.data === data) this.#remove(call).reject(error);
-    }
+    this.#weight = following?.weight ?? 0;
+    this.#release(entries.splice(entries.length < this.#weight ? 0 : this.#weight));
+    const size = Math.max(this.#weight, Math.min(wanted, spare, BATCH_MAX));
+    const note = following && entries.length === 0 && this.#noteOf(following, this.#calls.size - served.length);
+    this.#note = '';
+    return served.map(({ weight, data }, at) => {
+      const join = note && at === served.length - 1 ? { count: size, data: note } : undefined;
+      return { ...sources[at]!, weight, data, join };
+    });
   }
 
-  #grant(permit: OwnEntry | undefined, data: string | undefined): void {
-    if (permit === undefined) return;
+  #grant(permits: OwnEntry[], data: string | undefined): void {
+    const next = this.#next();
+    if (next === undefined || next.weight > permits.length) return this.#release(permits);
+    this.#release(permits.splice(next.weight));
+    if (next.data !== data) for (const permit of permits) this.#write(permit, next.data ?? null);
+    this.#remove(next).resolve(permits);
+  }
+
+  #reportOverweight(): void {
     const [oldest] = this.#calls;
-    if (oldest === undefined) return sendNow(this.#session, releaseZnode(this.#session, permit));
-    if (oldest.data !== data) {
-      const relabel = this.#session.transaction().when(permit.path, { czxid: permit.czxid });
-      sendNow(this.#session, relabel.set(permit.path, oldest.data ?? null).commit(RECIPE_CALL_OPTIONS));
-    }
-    this.#remove(oldest).resolve(permit);
+    const [path, limit] = [this.#path, this.#limitOf(oldest)];
+    if (this.#fits(oldest!) || this.#tries.has(oldest!) || limit === this.#reportedLimit) return;
+    this.#reportedLimit = limit;
+    diagnosticsOf(this.#session).report(
+      { event: 'weight_above_limit', path },
+      `A call needs ${oldest!.weight} permits of ${path}, which has only ${limit}. It waits until the limit is raised`,
+    );
+  }
+
+  #noteOf(next: Call | undefined, calls: number): string {
+    return formatSemaphoreNote(this.#limitOf(next), calls);
+  }
+
+  /** Keeps the limit and the number of calls in the first entry roughly right, for `zkl locks`. */
+  #noteLater(): void {
+    if (this.#entries.length === 0) return;
+    this.#noteTimer ??= backgroundTimeout(() => {
+      this.#noteTimer = undefined;
+      const [[own], note] = [this.#entries, this.#noteOf(this.#next(), this.#calls.size)];
+      if (own !== undefined && note !== this.#note) this.#write(own, (this.#note = note));
+    }, NOTE_MS);
+  }
+
+  #write({ path, czxid }: OwnEntry, data: string | null): void {
+    const steps = this.#session.transaction().when(path, { czxid }).set(path, data);
+    sendNow(this.#session, steps.commit(RECIPE_CALL_OPTIONS));
   }
 }

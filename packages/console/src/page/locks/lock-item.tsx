@@ -3,6 +3,7 @@ import { BookOpen, Crown, LayoutGrid, Lock, Ticket, TriangleAlert, type IconNode
 import type { ComponentChild } from 'preact';
 import { useState } from 'preact/hooks';
 import { conflictNote } from '../../texts/lock-conflict-note.js';
+import { describeBacklog } from '../../texts/semaphore-backlog.js';
 import { count, duration, escapeControls, hex, plural } from '../format.js';
 import { mayInCluster } from '../app-shell/connection.js';
 import { linkTo } from '../app-shell/view-links.js';
@@ -128,7 +129,7 @@ export function LockItem({ lock, problem, waitsFor, nowMs, onEnd }: LockItemProp
           <small>
             {kind}
             {problem === 'stuck' && <span class="warn"> · handover stuck</span>}
-            {waiterCount > 0 && ` · ${waiting}`}
+            {waiterCount > 0 && ` · ${describeBacklog(lock) ?? waiting}`}
           </small>
         ) : (
           <small class="bad" title={escapeControls(waitsFor)}>

@@ -20,8 +20,8 @@ export function exactlyOnce(world: WorldView): WorldChecker {
       const writes = new Map<string, Change[]>();
       for (const change of world.committed.changes) {
         // The values of actors are unique, but partitions and semaphores repeat their own.
-        if (change.data === SEMAPHORE_ENTRY_DATA) continue;
         if (typeof change.data !== 'string' || change.path.startsWith(PARTITIONS_PATH)) continue;
+        if (change.path.startsWith(SEMAPHORE_PATH)) continue;
         const same = writes.get(change.data);
         if (same === undefined) writes.set(change.data, [change]);
         else same.push(change);
