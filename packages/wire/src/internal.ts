@@ -9,6 +9,7 @@ export {
   parseEntryName,
   formatSemaphoreNote,
   parseSemaphoreNote,
+  SEMAPHORE_ENTRY_DATA,
   SEMAPHORE_NOTE_BYTES_MAX,
   type EntryName,
   type SemaphoreNote,

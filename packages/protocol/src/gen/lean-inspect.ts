@@ -213,6 +213,8 @@ const registry = /*@__PURE__*/ describeOutline({
       waiterCount: 13,
       isElection: 8,
       conflictingKinds: [7,9,"repeated"],
+      limit: [8,13,"optional"],
+      waitingCalls: [9,13,"optional"],
     },
     ReadOptions: {
       consistency: "Consistency",

@@ -45,7 +45,7 @@ export function nextEntryNumber(parent: { readonly cversion: number; readonly nu
  * How the data of an entry in a semaphore's queue begins. While no permit is held, nothing else may
  * tell such an entry from that of a lock.
  */
-const SEMAPHORE_ENTRY_DATA = 'semaphore';
+export const SEMAPHORE_ENTRY_DATA = 'semaphore';
 
 /** What an entry in a semaphore's queue says about its session. */
 export interface SemaphoreNote {

@@ -81,8 +81,15 @@ interface Listing extends Pick<Count, 'limit' | 'limitAt' | 'ahead' | 'zxid'> {
   readonly permits: Stat | undefined;
   /** The parent znode of the permits has no other children. */
   readonly hasOnlyPermits: boolean;
-  /** A permit was granted after the entry had become the first. */
-  readonly isPassed: boolean;
+  /** The oldest permit from the number `Front.next` on. */
+  readonly later: Child | undefined;
+}
+
+/** The count in which an entry was first seen at the front of the queue. */
+interface Front extends Pick<Count, 'limitAt' | 'zxid'> {
+  readonly entry: OwnEntry;
+  /** The number of the next permit. */
+  readonly next: number;
 }
 
 /** The entries to add at the end of the queue. */
@@ -115,8 +122,7 @@ export class PermitQueue {
   readonly #entryOptions: EntryOptions;
   readonly #session: Session;
   readonly #path: string;
-  /** The entry that was seen to be the first, and the number of the next permit at that moment. */
-  #front: { readonly entry: OwnEntry; readonly next: number; readonly limitAt: bigint | undefined } | undefined;
+  #front: Front | undefined;
 
   constructor(session: Session, { call, path, permits }: PermitQueueOptions) {
     this.stored = typeof permits === 'number' ? undefined : new StoredLimit(session, path);
@@ -158,7 +164,7 @@ export class PermitQueue {
     const [own, { length }] = [entries[0], entries];
     const listing = await this.#list(own, 0, () => this.stored?.value ?? given, atLeast);
     if (listing === undefined) return undefined;
-    const { limit, limitAt, ahead, zxid, queue, permits } = listing;
+    const { limit, limitAt, ahead, zxid, queue, permits, later } = listing;
     const held = listing.hasOnlyPermits
       ? (permits?.numChildren ?? 0)
       : await countContenders(this.#session, this.permitOptions.parentPath);
@@ -167,9 +173,9 @@ export class PermitQueue {
     const aloneAt = queue?.numChildren === length ? queue.cversion : undefined;
     const count = { limit, limitAt, due: free - ahead.length, spare, aloneAt, ahead, zxid };
     if (own === undefined || ahead.length > 0 || limit === 0 || this.stored?.value !== undefined) return count;
-    if (this.#front?.entry === own && this.#front.limitAt === limitAt)
-      return listing.isPassed ? { ...count, due: Math.max(count.due, length) } : count;
-    this.#front = { entry: own, next: permits === undefined ? 0 : nextEntryNumber(permits), limitAt };
+    if (this.#front?.entry !== own || this.#front.limitAt !== limitAt)
+      this.#front = { entry: own, next: permits === undefined ? 0 : nextEntryNumber(permits), limitAt, zxid };
+    else if (later !== undefined && later.stat!.czxid > this.#front.zxid) return { ...count, due: length };
     return count;
   }
 
@@ -206,7 +212,7 @@ export class PermitQueue {
 
   /**
    * Takes permits that are due. Undefined if an entry is gone, or if the queue has changed before
-   * an extra. A join that is refused, for example by a quota, does not make it fail.
+   * an extra. A join that exceeds a quota, or makes the request too large, does not make it fail.
    */
   async take(taking: Taking, count: Count): Promise<Taken | 'limitChanged' | undefined> {
     const { weight, data, entries, join } = taking;
@@ -231,7 +237,8 @@ export class PermitQueue {
       const permits = rowOf(createdEntryOf(result, permit, undefined, at), permit);
       return { permits, joined: entry && rowOf(createdEntryOf(result, entry), entry) };
     } catch (error) {
-      if (join !== undefined && isZklError(error) && error.outcome === 'rejected')
+      const isRefused = isZklError(error) && error.outcome === 'rejected';
+      if (join !== undefined && isRefused && (join.count > 1 || error.code === 'QUOTA_EXCEEDED'))
         return this.take({ ...taking, join: undefined }, count);
       // The permit may exist although we never learned its name. Only a close can delete it.
       if (isZklError(error) && error.outcome === 'unknown') await this.#session.close();
@@ -299,8 +306,8 @@ export class PermitQueue {
       if (found.kind === 'failed') throw found.error;
       if (own !== undefined && found.stat?.czxid !== own.czxid) return undefined;
       const [entries, front, back] = [pageOf(queued), pageOf(lowest), pageOf(highest)];
-      for (const answer of optional) if (answer.kind === 'failed') pageOf(answer);
-      const node = optional.find((answer) => answer.kind === 'get')?.node;
+      for (const answer of optional) if (answer.kind === 'failed' && answer.error.code !== 'NO_NODE') throw answer.error;
+      const node = optional.find((answer) => answer.kind === 'node')?.node;
       if (this.stored !== undefined) await this.stored.update(node, zxid);
       const before = entries.children.filter(({ name }) => own === undefined || name < own.name);
       ahead.push(...before.filter((child) => contenderOf(child) !== undefined));
@@ -309,7 +316,7 @@ export class PermitQueue {
           ...{ limit: enough(), limitAt: node?.stat.mzxid, ahead, zxid: startZxid },
           ...{ queue: entries.stat, permits: front.stat },
           hasOnlyPermits: front.children.every(isPermit) && back.children.length === 0,
-          isPassed: optional.some((answer) => answer.kind === 'children' && answer.page.children.some(isPermit)),
+          later: optional.find((answer) => answer.kind === 'children')?.page.children.find(isPermit),
         };
       }
       startAfter = before.at(-1)!.name;

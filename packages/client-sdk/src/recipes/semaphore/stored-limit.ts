@@ -47,7 +47,7 @@ export class StoredLimit {
   updateFromStat(stat: Stat | undefined, zxid: bigint): boolean {
     const isEmpty = stat === undefined || stat.dataLength === 0;
     // The time tells equal zxids apart after the cluster was replaced.
-    const isKnown = isEmpty || (stat.mzxid === this.#seen?.stat?.mzxid && stat.mtimeMs === this.#seen.stat.mtimeMs);
+    const isKnown = isEmpty || (stat.mzxid === this.#seen?.stat?.mzxid && stat.mtime === this.#seen.stat.mtime);
     if (isKnown) this.#remember({ value: isEmpty ? undefined : this.value, zxid, stat });
     return isKnown;
   }

@@ -1,4 +1,4 @@
-import { SEMAPHORE_ENTRY_DATA } from '@zkl/wire/internal';
+import { parseSemaphoreNote } from '@zkl/wire/internal';
 import type { Change } from '../../shared/committed-log.js';
 import { showZxid, type WorldChecker, type WorldView } from '../checker.js';
 import { PARTITIONS_PATH } from '../partition-settings.js';
@@ -21,7 +21,7 @@ export function exactlyOnce(world: WorldView): WorldChecker {
       for (const change of world.committed.changes) {
         // The values of actors are unique, but partitions and semaphores repeat their own.
         if (typeof change.data !== 'string' || change.path.startsWith(PARTITIONS_PATH)) continue;
-        if (change.path.startsWith(SEMAPHORE_PATH)) continue;
+        if (parseSemaphoreNote(change.data) !== undefined) continue;
         const same = writes.get(change.data);
         if (same === undefined) writes.set(change.data, [change]);
         else same.push(change);
