@@ -156,6 +156,10 @@ describe.skipIf(!hasChromium)('the pages of locks and sessions', () => {
     await page.getByRole('heading', { name: '1 lock, at least 1 waiting call.' }).waitFor();
     await expectAccessible(page);
     await screenshot(page, 'locks-no-permit');
+    await session.create('/partner/queue/lock-', 'semaphore 20 299', { mode: 'ephemeralSequential' });
+    await row.getByText('semaphore · 0 of 20, about 300 waiting').waitFor();
+    await page.getByRole('heading', { name: '1 lock, about 300 waiting calls.' }).waitFor();
+    await session.delete('/partner/queue/lock-0000000001');
     await row.getByRole('link', { name: '/partner' }).click();
     await page.getByRole('button', { name: 'Delete' }).click();
     await page.getByRole('dialog').getByText('The lock /partner has a waiter').waitFor();

@@ -88,6 +88,21 @@ describe.each(['scanned', 'replayed'])('a semaphore that the index has %s', (how
     return { ...all, wait };
   }
 
+  it('has the largest limit of its waiters, and the calls of all, also of those that are not listed', () => {
+    const { add, wait, list, owner } = setUpSemaphore();
+    wait(0);
+    expect(list().locks[0]).not.toHaveProperty('limit');
+    for (const [at, note] of ['semaphore 4 9', 'semaphore 12 290'].entries())
+      add(numbered('/s/queue/lock-', at + 1), owner, note);
+    expect(list({ entriesMax: 1 }).locks).toMatchObject([{ path: '/s', limit: 12, waitingCalls: 300 }]);
+  });
+
+  it('estimates the calls of a very long queue', () => {
+    const { add, list, owner } = setUpSemaphore();
+    for (let at = 0; at < 1_500; at++) add(numbered('/s/queue/lock-', at), owner, 'semaphore 5 2');
+    expect(list().locks).toMatchObject([{ limit: 5, waitingCalls: 3_000 }]);
+  });
+
   it('has only waiters while no permit is held', () => {
     const { add, wait, brief, list } = setUpSemaphore();
     wait(1);

@@ -110,6 +110,25 @@ test("the SDK marks the entry of a semaphore's waiter, and `locks` does not show
   void new Semaphore(bob, '/marked', 1).acquire().catch(() => undefined);
   const inspector = new Inspector(cluster.client());
   const waiter = await until(async () => (await inspector.listLocks('/marked')).locks[0]?.waiters[0]);
-  expect(Buffer.from((await ann.get(waiter.path)).data!).toString()).toBe(SEMAPHORE_ENTRY_DATA);
+  expect(Buffer.from((await ann.get(waiter.path)).data!).toString()).toBe('semaphore 1 1');
   expect(waiter.data).toBeUndefined();
+});
+
+test('`locks` shows the limit and the backlog of a semaphore, and `put` changes that limit', async () => {
+  await using ann = await open('ann', 120_000);
+  await using bob = await open('bob', 120_000);
+  const wait = (session: typeof ann, calls: number): void => {
+    const semaphore = new Semaphore(session, '/model', { default: 20 });
+    for (let call = 0; call < calls; call++) void semaphore.acquire().catch(() => undefined);
+  };
+  const shown = (text: string) =>
+    until(async () => (await run('locks', '/model', '--entries', '1')).stdout.includes(`\n/model: ${text}\n`));
+  wait(ann, 30);
+  await until(async () => (await ann.exists('/model/permits'))?.numChildren === 20);
+  wait(bob, 290);
+  await shown('20 of 20, about 300 waiting');
+  const [listed] = (await run('locks', '/model', '--json')).json();
+  expect(listed).toMatchObject({ holderCount: 20, limit: 20, waitingCalls: 300 });
+  expect((await run('put', '/model', '0')).code).toBe(0);
+  await shown('20 of 0 (paused), about 300 waiting');
 });

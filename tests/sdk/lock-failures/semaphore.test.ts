@@ -6,52 +6,17 @@ import {
   withLock,
   withPermit,
   ZklError,
-  type Client,
   type Session,
   type Watch,
 } from '@zkl/client-sdk';
 import { describe, expect, vi } from 'vitest';
 import { Contender } from '../../../packages/client-sdk/src/recipes/lock-queue/contender.js';
 import { sleep } from '../races/stopped-clock.js';
+import { acquire, addDead, afterCounts, afterJoin, aroundCommits, countOf, holdAll, nothing, stateOfAcquire, through, times, TRY } from './permits.js';
 import { readsForRelease } from './release-cost.js';
 import { DENIED, denyMultiRead, expire, failTransactions, settle, stateOf, useScenes } from './scene.js';
 
 const test = useScenes();
-
-const TRY = { ifAvailable: true };
-const nothing = (): void => undefined;
-const times = <T>(length: number, make: (at: number) => T): T[] => Array.from({ length }, (_, at) => make(at));
-const acquire = (session: Session, path: string, permits: number, options = {}) =>
-  new Semaphore(session, path, permits).acquire(options);
-const holdAll = (session: Session, path: string, permits: number) =>
-  Promise.all(times(permits, () => acquire(session, path, permits)));
-const stateOfAcquire = (...args: Parameters<typeof acquire>) => stateOf(acquire(...args).then(nothing));
-const countOf = async (client: Client, path: string) => (await client.exists(path))?.numChildren ?? 0;
-/** Makes `withPermit` use this session. */
-const through = (session: Session) => ({ session: () => Promise.resolve(session) });
-
-/** Adds entries that nobody serves, like those of killed processes. */
-async function addDead(session: Session, path: string, count: number): Promise<string[]> {
-  const options = { mode: 'ephemeralSequential', parents: true } as const;
-  const created = await Promise.all(times(count, () => session.create(`${path}/queue/lock-`, null, options)));
-  return created.map((entry) => entry.path);
-}
-
-/** Lets a test act before or after each transaction of a session. */
-function aroundCommits(session: Session, around: <T>(commit: () => Promise<T>) => Promise<T>): void {
-  const start = session.transaction.bind(session);
-  session.transaction = () => {
-    const steps = start();
-    const commit = steps.commit.bind(steps);
-    return Object.assign(steps, { commit: (options: object) => around(() => commit(options)) });
-  };
-}
-
-/** Acts after the first transaction of a session, which creates an entry and counts for it. */
-function afterJoin(session: Session, act: () => Promise<unknown>): void {
-  let commits = 0;
-  aroundCommits(session, (commit) => (++commits === 1 ? commit().finally(act) : commit()));
-}
 
 describe('free permits', () => {
   test('take two round trips together, and have tokens in the order of the calls', async ({ join, path }) => {
@@ -328,16 +293,6 @@ describe('the calls of a session', () => {
 });
 
 describe('a count', () => {
-  /** Lets a test act after each count of a session, and change its answers. */
-  function afterCounts(session: Session, act: (answers: unknown[]) => unknown): void {
-    const multiRead = session.multiRead.bind(session);
-    vi.spyOn(session, 'multiRead').mockImplementation(async (...args) => {
-      const result = await multiRead(...args);
-      await act(result.answers as unknown as unknown[]);
-      return result;
-    });
-  }
-
   test('does not take permits that it may not read for none', async ({ join, otherSession, path }) => {
     await acquire(otherSession, path, 1);
     const session = await join().client.session();
@@ -350,6 +305,16 @@ describe('a count', () => {
     const session = await join().client.session();
     afterCounts(session, () => held.release());
     expect(await stateOfAcquire(session, path, 1)).toBe('ok');
+  });
+
+  test('is repeated after an entry of its first page has left before its last page', async (scene) => {
+    const { join, otherSession, path } = scene;
+    await acquire(otherSession, path, 1);
+    const dead = await addDead(otherSession, path, 1_002);
+    const session = await join().client.session();
+    let pages = 0;
+    afterCounts(session, () => ++pages === 1 && otherSession.delete(dead[995]!));
+    expect(await stateOfAcquire(session, path, 1_003)).toBe('ok');
   });
 
   test('has each entry of a long queue once', async ({ join, other, otherSession, path }) => {

@@ -15,7 +15,7 @@ import { withPartitions } from './partitions.js';
 import { Queue } from './queue.js';
 import { ReadWriteLock } from './read-write-lock.js';
 import { runOnce } from './run-once.js';
-import { Semaphore } from './semaphore.js';
+import { Semaphore, withPermit } from './semaphore.js';
 import { lockHolder, withLock } from './with-lock.js';
 
 const client = createClientOver(new StreamServer().open, { endpoints: ['127.0.0.1:1'], discover: false });
@@ -34,7 +34,7 @@ describe('a recipe refuses options that it does not have', () => {
     ['acquire', both, () => new Lock(session, '/a').acquire(wrong)],
     ['acquire', both, () => new ReadWriteLock(session, '/a').acquireRead(wrong)],
     ['acquire', both, () => new MultiLock(session, ['/a']).acquire(wrong)],
-    ['acquire', both, () => new Semaphore(session, '/a', 1).acquire(wrong)],
+    ['acquire', `${both}, weight`, () => new Semaphore(session, '/a', 1).acquire(wrong)],
     ['tryAcquire', 'signal\\.$', () => new Lock(session, '/a').tryAcquire(wrong)],
     ['withLock', both, () => withLock(client, '/a', work, wrong)],
     ['lockHolder', both, () => lockHolder(client, '/a', wrong)],
@@ -87,6 +87,12 @@ describe('a recipe names the argument that is wrong', () => {
     ['quietMs', 'in options that are null', () => call(onlyOne, client, 'a', null, work)],
     ['permits', 'zero', () => new Semaphore(session, '/a', 0)],
     ['permits', 'a fraction', () => new Semaphore(session, '/a', 1.5)],
+    ['permits', 'a negative default', () => new Semaphore(session, '/a', { default: -1 })],
+    ['permits', 'an object without a default', () => new Semaphore(session, '/a', { limit: 1 } as never)],
+    ['weight', 'zero', () => new Semaphore(session, '/a', 2).acquire({ weight: 0 })],
+    ['weight', 'above the number', () => withPermit(client, '/a', 2, work, { weight: 3 })],
+    ['weight', 'above 100', () => withPermit(client, '/a', { default: 200 }, work, { weight: 101 })],
+    ['weight', 'given to withLock', () => withLock(client, '/a', work, { weight: 1 } as object)],
   ])('%s is %s', async (name, _, run) => {
     await expect(call(run)).rejects.toThrow(new RegExp(`^BAD_ARGUMENTS.*${name}`));
   });

@@ -132,6 +132,7 @@ export const WORLD_DESCRIPTIONS: BugDescriptions = {
     'An `Acquire` whose wait has ended deletes its queue entry, although a duplicate of the request may just have been granted it.',
   'one-permit-too-many': 'A semaphore grants a permit although as many as its limit are taken.',
   'extra-permit-unconditional': 'A session takes several permits although another has joined since its count.',
+  'limit-not-compared': 'A session takes a permit although the stored limit has changed since its count.',
   'token-does-not-grow': 'The session id is used as the fencing token.',
   'partition-released-early': 'A revoked partition is handed over while its handler is still running.',
   'promises-not-compared': 'A server ignores the reports of promises that it has forgotten.',

@@ -72,8 +72,10 @@ export interface WatchRecord {
 export interface HoldRecord {
   readonly client: RecordedClient;
   readonly path: string;
-  /** The limit, if this is a permit of a semaphore. */
+  /** The largest limit, if this is a permit of a semaphore. */
   readonly permits?: number;
+  /** How many permits it holds. */
+  readonly weight?: number;
   readonly token: number;
   readonly sessionId: number;
   /** Whether the holder would find its signal aborted if it checked now. */

@@ -2,6 +2,7 @@ import { UNITS_PER_MS } from '@zkl/testing/virtual-time';
 import { PLANTED_LIVENESS_BUGS } from '../shared/liveness/planted-bugs.js';
 import type { PlantedBug } from '../shared/planted-bug.js';
 import { USUAL_BOUNDS } from './random-buffer-limits.js';
+import type { PermitSettings } from './semaphore-settings.js';
 import { only, type WorldSettings } from './settings.js';
 import type { ZooKeeperSettings } from './zookeeper-settings.js';
 
@@ -121,6 +122,18 @@ const HOLDING: Partial<WorldSettings> = {
   elections: false,
   sessionTimeoutMs: 500,
   clients: 3,
+};
+
+const SEMAPHORE: PermitSettings = {
+  permits: 3,
+  limit: 'fixed',
+  weightMax: 1,
+  sessions: 1,
+  callers: 6,
+  impatientRate: 0,
+  waitMsMax: 100,
+  holdMsMax: 200,
+  removeRate: 0,
 };
 
 /**
@@ -251,12 +264,17 @@ export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
   bug('one-permit-too-many', 5, ['permits-are-limited'], {
     ...HOLDING,
     locks: false,
-    permits: { permits: 2, sessions: 1, callers: 2, impatientRate: 0.3, waitMsMax: 100, holdMsMax: 200, removeRate: 0 },
+    permits: { ...SEMAPHORE, limit: 'stored', weightMax: 2, callers: 2, impatientRate: 0.3 },
   }),
   bug('extra-permit-unconditional', 10, ['permits-are-limited'], {
     ...HOLDING,
     locks: false,
-    permits: { permits: 3, sessions: 1, callers: 6, impatientRate: 0, waitMsMax: 100, holdMsMax: 200, removeRate: 0 },
+    permits: SEMAPHORE,
+  }),
+  bug('limit-not-compared', 5, ['permits-are-limited'], {
+    ...HOLDING,
+    locks: false,
+    permits: { ...SEMAPHORE, limit: 'stored', holdMsMax: 5 },
   }),
   bug('token-does-not-grow', 10, ['one-holder'], HOLDING),
   bug('partition-released-early', 5, ['one-holder'], {

@@ -1,8 +1,14 @@
 import { Random } from '@zkl/testing/virtual-time';
 
+export const SEMAPHORE_PATH = '/limits/a';
+
 /** The settings of a simulation whose native clients share a semaphore. */
 export interface PermitSettings {
+  /** The largest limit. */
   readonly permits: number;
+  /** Whether the limit changes: as the number of each call, or as a stored value. */
+  readonly limit: 'fixed' | 'numbers' | 'stored';
+  readonly weightMax: number;
   /** The number of sessions of each client. */
   readonly sessions: number;
   /** The number of concurrent calls of each session. */
@@ -30,5 +36,7 @@ export function drawPermits(seed: number): PermitSettings | undefined {
     waitMsMax: random.pick([10, 100, 1_000]),
     holdMsMax: random.pick([5, 50, 200]),
     removeRate: random.pick([0, 0, 0.05]),
+    limit: random.pick(['fixed', 'numbers', 'stored', 'stored']),
+    weightMax: random.pick([1, 2, 5]),
   };
 }

@@ -38,6 +38,12 @@ it("whoever receives work sees the giver's writes, if each connection has its ow
     expect(reached).toContain(`handover: ${recipe}`);
 });
 
+it.each(['numbers', 'stored'] as const)('a semaphore keeps a limit that changes (%s), with weights', async (limit) => {
+  const calls = { sessions: 2, callers: 3, impatientRate: 0.3, waitMsMax: 100, holdMsMax: 50, removeRate: 0 };
+  const override = { permits: { ...calls, permits: 5, limit, weightMax: 3 } };
+  expect(await pass([1, 2], { override })).toContain('several permits held');
+});
+
 it("a burst that fills a mirror's buffer does not leave it behind at a handover", async () => {
   const options = { override: { finalScenario: 'handover', work: undefined } } as const;
   for (const seed of [1_272, 1_212_000_112]) expect(await pass([seed], options)).toContain('handover: barrier');

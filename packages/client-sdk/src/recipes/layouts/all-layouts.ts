@@ -38,7 +38,6 @@ export const LAYOUTS = {
   barrier: 'plain',
   counter: 'plain',
   'live-value': 'plain',
-  semaphore: 'plain',
   group: 'ephemeral',
   'leader-election': 'ephemeral',
   lease: 'ephemeral',
@@ -46,6 +45,8 @@ export const LAYOUTS = {
   'multi-lock': 'ephemeral',
   'persistent-ephemeral': 'ephemeral',
   'read-write-lock': 'ephemeral',
+  // A stored limit is written by the application, and so is a znode like its others.
+  semaphore: 'ephemeral',
   'service-discovery': 'ephemeral',
   'with-lock': 'ephemeral',
 } as const satisfies Record<string, Layout | 'ephemeral' | 'plain'>;

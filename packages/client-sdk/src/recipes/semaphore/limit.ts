@@ -23,6 +23,11 @@ export function requirePermits(permits: Permits): Permits {
   throw badArguments(`Invalid permits: ${describeValue(permits)}`, hint);
 }
 
+/** The limit, unless another is stored. */
+export function numberOf(permits: Permits): number {
+  return typeof permits === 'number' ? permits : permits.default;
+}
+
 /** A stored limit may still be raised, so only a number can be too low for a weight. */
 export function requireWeight(weight: unknown, permits: Permits): number {
   return integerOption('weight', weight, 1, typeof permits === 'number' ? Math.min(permits, BATCH_MAX) : BATCH_MAX, 1);

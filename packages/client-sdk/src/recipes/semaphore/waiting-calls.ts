@@ -12,7 +12,7 @@ import { Contender } from '../lock-queue/contender.js';
 import { observedWait } from '../lock-queue/lock-telemetry.js';
 import { trackWait, type HolderKind } from '../lock-queue/self-deadlock.js';
 import type { OwnEntry } from '../lock-queue/create-entry.js';
-import { BATCH_MAX } from './limit.js';
+import { BATCH_MAX, numberOf } from './limit.js';
 import { PermitQueue, type Count, type Join, type PermitQueueOptions, type Taking } from './permit-queue.js';
 
 /** Describes one call's permits. */
@@ -116,7 +116,7 @@ class WaitingCalls {
 
   add({ data, weight, permits, ifAvailable }: PermitRequest, signal: AbortSignal): Promise<OwnEntry[] | undefined> {
     const { promise, resolve, reject } = Promise.withResolvers<OwnEntry[] | undefined>();
-    const given = typeof permits === 'number' ? permits : permits.default;
+    const given = numberOf(permits);
     const call = { data, weight, given, context: captureContext(), resolve, reject };
     const isChanged = this.#wake !== undefined && given !== this.#given;
     this.#isMixed ||= isChanged || weight > 1;

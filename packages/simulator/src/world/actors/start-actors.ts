@@ -6,7 +6,7 @@ import { mirrorActor } from './mirror-actor.js';
 import { parentsActor } from './parent-znodes-actor.js';
 import { partitionsActor, stopWorkers } from './partitions-actor.js';
 import { queueActor } from './queue-actor.js';
-import { permitsActor } from './semaphore-actor.js';
+import { limitActor, permitsActor } from './semaphore-actor.js';
 import { sessionActor } from './session-actor.js';
 import { ttlActor } from './ttl-actor.js';
 import { watchActor } from './watch-actor.js';
@@ -34,6 +34,7 @@ export function startActors(client: WorldClient): void {
       client.act(`worker ${n}`, () => partitionsActor(client, settings.partitions!));
     for (let n = 1; n <= (settings.permits?.sessions ?? 0); n++)
       client.act(`permits ${n}`, () => permitsActor(client, settings.permits!));
+    if (settings.permits?.limit === 'stored') client.act('limit', () => limitActor(client, settings.permits!));
     // Watches run for as long as the client lives, and must have caught up when the simulation
     // ends.
     for (let n = 1; n <= settings.watches; n++) {

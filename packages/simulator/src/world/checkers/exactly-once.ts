@@ -1,7 +1,7 @@
-import { parseSemaphoreNote } from '@zkl/wire/internal';
 import type { Change } from '../../shared/committed-log.js';
 import { showZxid, type WorldChecker, type WorldView } from '../checker.js';
 import { PARTITIONS_PATH } from '../partition-settings.js';
+import { SEMAPHORE_PATH } from '../semaphore-settings.js';
 import type { CallRecord } from '../checker-records.js';
 
 /**
@@ -20,8 +20,8 @@ export function exactlyOnce(world: WorldView): WorldChecker {
       const writes = new Map<string, Change[]>();
       for (const change of world.committed.changes) {
         // The values of actors are unique, but partitions and semaphores repeat their own.
+        if (change.path.startsWith(SEMAPHORE_PATH)) continue;
         if (typeof change.data !== 'string' || change.path.startsWith(PARTITIONS_PATH)) continue;
-        if (parseSemaphoreNote(change.data) !== undefined) continue;
         const same = writes.get(change.data);
         if (same === undefined) writes.set(change.data, [change]);
         else same.push(change);

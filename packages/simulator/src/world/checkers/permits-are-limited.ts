@@ -1,16 +1,30 @@
-import type { WorldChecker, WorldView } from '../checker.js';
+import { showZxid, type WorldChecker, type WorldView } from '../checker.js';
 import type { HoldRecord } from '../checker-records.js';
+import { SEMAPHORE_PATH } from '../semaphore-settings.js';
 
-/** A semaphore has no more holders that consider their permit held than it has permits. */
+/**
+ * The holders that consider their permits held weigh no more than the largest limit of their
+ * semaphore. In the committed log, no permit is created beyond the limit that is stored then.
+ */
 export function permitsAreLimited(world: WorldView): WorldChecker {
   let holds: HoldRecord[] = [];
   return {
     onHeld: (hold) => {
       if (hold.permits === undefined) return;
       holds = [...holds, hold].filter(({ isOver, sessionId }) => !isOver() && !world.forced.has(sessionId));
-      if (holds.length <= hold.permits) return;
-      const names = holds.map(({ client }) => client.name).join(', ');
+      if (holds.reduce((sum, { weight = 1 }) => sum + weight, 0) <= hold.permits) return;
+      const names = holds.map(({ client, weight }) => `${client.name} (${weight})`).join(', ');
       world.violate('permits-are-limited', `${names} hold ${hold.path}, which has ${hold.permits} permits`);
+    },
+    onHealed: () => {
+      let [held, limit] = [0, Infinity];
+      for (const { type, path, data, zxid } of world.committed.changes) {
+        if (path === SEMAPHORE_PATH && !Number.isNaN(Number(data ?? ''))) limit = data ? Number(data) : Infinity;
+        if (!path.startsWith(`${SEMAPHORE_PATH}/permits/`) || type === 'set') continue;
+        held += type === 'created' ? 1 : -1;
+        if (type === 'created' && held > limit)
+          world.violate('permits-are-limited', `${held} permits exist at ${showZxid(zxid)}, of a stored ${limit}`);
+      }
     },
   };
 }
