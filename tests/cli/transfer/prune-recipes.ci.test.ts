@@ -55,6 +55,25 @@ test.for(Object.entries(USES).filter(([name]) => LAYOUTS[name as keyof typeof US
   },
 );
 
+test("a semaphore's stored limit is applied, pruned and undone as a value, while calls hold and wait", async () => {
+  const root = await site.tree({});
+  await using session = await client.session();
+  const semaphore = new zkl.Semaphore(session, `${root}/model`, { default: 1 });
+  const held = [await semaphore.acquire()];
+  const waiting = semaphore.acquire();
+  await resultOf('apply', await site.files({ model: '2\n' }), root, '--prune', '--force');
+  held.push(await waiting);
+  const raised = await now();
+  await client.put(`${root}/model`, '0');
+  await held.pop()!.release();
+  const paused = semaphore.acquire();
+  await resultOf('undo', root, '--at', `0x${raised.toString(16)}`, '--force');
+  held.push(await paused);
+  await resultOf('apply', emptyDirectory, root, '--prune', '--force');
+  expect(held.map(({ signal }) => signal.aborted)).toEqual([false, false]);
+  expect((await client.exists(`${root}/model/permits`))?.numChildren).toBe(2);
+});
+
 const ADAPTERS: Record<string, (root: string) => Promise<void>> = {
   async redlock(root) {
     const acquire = (name: string) => new Redlock([connect(root)], { retryCount: 0 }).acquire([name], HOUR_MS);

@@ -47,7 +47,8 @@ export const inspectCommands: readonly CommandSpec[] = [
       'Lists the locks, read-write locks, semaphores and leader elections of the SDK, Curator and ' +
       'kazoo, which it recognizes by the names of their ephemeral znodes, and the holders of the ' +
       'redlock adapter. Locks with waiters come first, except with --json. It warns if kinds that ' +
-      'ignore each other share a path. A holder is silent if it has missed a heartbeat; a lease ' +
+      'ignore each other share a path. For a semaphore with waiters, it shows the limit and about ' +
+      'how many calls wait. A holder is silent if it has missed a heartbeat; a lease ' +
       'sends none. Client names and addresses need the right observe. To free a lock, ' +
       "end its holder's session with `zkl sessions end ID`. This command needs no quorum.",
     examples: ['locks', 'locks /locks --contended'],

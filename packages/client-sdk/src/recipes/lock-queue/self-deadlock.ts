@@ -7,6 +7,7 @@
  */
 import { backgroundTimeout } from '../../base/runtime/keep-process-alive.js';
 import { dispose } from '../../base/signals/join-signals.js';
+import type { Session } from '../../client/api/session.js';
 import type { Diagnostics } from '../../engine/shared/background-diagnostics.js';
 import { enclosingTasks, isRunning, type Task } from '../../engine/work/async-task-context.js';
 import { internalsOf } from '../internal/internals-of.js';
@@ -17,6 +18,7 @@ export type HolderKind = 'function' | 'handle';
 interface User {
   /** Identifies the client, which shares it with its sessions. */
   readonly diagnostics: Diagnostics;
+  readonly sessionId: bigint;
   /** Its position among the holders and waiters of the lock. */
   readonly order: number;
 }
@@ -51,13 +53,14 @@ class LocalLock {
     this.#onUnused = onUnused;
   }
 
-  hold(diagnostics: Diagnostics, kind: HolderKind): () => void {
-    return this.#join(this.#holders, { diagnostics, order: this.#joined, kind, isReported: false });
+  hold(diagnostics: Diagnostics, kind: HolderKind, sessionId: bigint): () => void {
+    return this.#join(this.#holders, { diagnostics, sessionId, order: this.#joined, kind, isReported: false });
   }
 
-  wait(diagnostics: Diagnostics, permits: number, isStuck: IsStuck | undefined): () => void {
+  wait(diagnostics: Diagnostics, permits: number, sessionId: bigint, isStuck: IsStuck | undefined): () => void {
     const task = enclosingTasks().find(({ path }) => path === this.#path);
-    return this.#join((this.#waiters ??= new Set()), { diagnostics, order: this.#joined, task, permits, isStuck });
+    const waiter = { diagnostics, sessionId, order: this.#joined, task, permits, isStuck };
+    return this.#join((this.#waiters ??= new Set()), waiter);
   }
 
   #join<T>(users: Set<T>, user: T): () => void {
@@ -87,9 +90,9 @@ class LocalLock {
     for (const waiter of this.#waiters ?? []) {
       const own = waiter.order < joined ? holders.filter((holder) => mayBeOwn(holder, waiter)) : [];
       if (own.every(({ isReported }) => isReported)) continue;
-      const { isStuck } = waiter;
+      const { isStuck, sessionId } = waiter;
       if (own.length >= waiter.permits) this.#report(waiter, own);
-      else if (isStuck !== undefined && !asked.has(isStuck) && hasSameClient(own, waiter)) {
+      else if (isStuck !== undefined && !asked.has(isStuck) && own.some((holder) => holder.sessionId === sessionId)) {
         asked.add(isStuck);
         isStuck()
           .then((stuck) => stuck && this.#report(waiter, own))
@@ -103,16 +106,12 @@ class LocalLock {
   #report(waiter: Waiter, own: readonly Holder[]): void {
     for (const holder of own) holder.isReported = true;
     const cure = waiter.isStuck ? 'take all its permits in one call, as with { weight: 2 }' : 'release the lock first';
-    const advice = hasSameClient(own, waiter)
+    const advice = own.some(({ diagnostics }) => diagnostics === waiter.diagnostics)
       ? `it holds that lock. If the task that waits is the holder, it waits for ever: ${cure}`
       : 'another of its clients holds that lock. After a hot reload, close the client of the old module';
     const fields = { event: 'waits_for_itself', path: this.#path } as const;
     waiter.diagnostics.report(fields, `This process waits for itself at ${this.#path}: ${advice}`);
   }
-}
-
-function hasSameClient(holders: readonly Holder[], waiter: Waiter): boolean {
-  return holders.some(({ diagnostics }) => diagnostics === waiter.diagnostics);
 }
 
 function mayBeOwn(holder: Holder, { diagnostics, order, task }: Waiter): boolean {
@@ -139,13 +138,13 @@ function localLock(session: object, path: string): readonly [LocalLock, Diagnost
 }
 
 /** Counts a session as a holder of the lock until the returned function is called. */
-export function trackHolder(session: object, path: string, kind: HolderKind): () => void {
+export function trackHolder(session: Session, path: string, kind: HolderKind): () => void {
   const [lock, diagnostics] = localLock(session, path);
-  return lock.hold(diagnostics, kind);
+  return lock.hold(diagnostics, kind, session.id);
 }
 
 /** Reports the caller's wait if holders that may be its own block it for the client's timeout. */
-export function trackWait(session: object, path: string, permits = 1, isStuck?: IsStuck): Disposable {
+export function trackWait(session: Session, path: string, permits = 1, isStuck?: IsStuck): Disposable {
   const [lock, diagnostics] = localLock(session, path);
-  return { [dispose]: lock.wait(diagnostics, permits, isStuck) };
+  return { [dispose]: lock.wait(diagnostics, permits, session.id, isStuck) };
 }
