@@ -18,6 +18,7 @@ export const TOKENS = { ops: 'the-token-of-ops', app: 'the-token-of-app' };
 interface AppRights {
   readonly token?: string;
   readonly paths?: readonly string[];
+  readonly readOnly?: readonly string[];
 }
 
 export type GuardedCluster = Awaited<ReturnType<typeof startGuardedCluster>>;
@@ -80,13 +81,14 @@ export async function startGuardedCluster(cleanup: Cleanup) {
   };
 }
 
-async function writePolicy(file: string, { token = TOKENS.app, paths = ['/team/app'] }: AppRights): Promise<void> {
+async function writePolicy(file: string, { token = TOKENS.app, paths = ['/team/app'], readOnly = [] }: AppRights): Promise<void> {
   const hash = (text: string): string => `sha256:${createHash('sha256').update(text).digest('hex')}`;
   const policy = {
     callers: { ops: { token: hash(TOKENS.ops) }, app: { token: hash(token), subject: 'app' } },
     grants: [
       { to: 'ops', path: '/', allow: ['admin'] },
       ...paths.map((path) => ({ to: 'app', path, allow: ['read', 'write'] })),
+      ...readOnly.map((path) => ({ to: 'app', path, allow: ['read'] })),
     ],
     cluster: [{ to: 'ops', allow: ['operate'] }],
   };

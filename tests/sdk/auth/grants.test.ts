@@ -180,6 +180,20 @@ it.each(Object.entries(RECIPES))(
   },
 );
 
+it("a semaphore's stored limit can be reserved for operators", { tags: 'slow' }, async () => {
+  const path = '/team/limit';
+  await cluster.ops.put(path, '1');
+  await cluster.setRights({ paths: [`${path}/queue`, `${path}/permits`], readOnly: [path] });
+  await using client = cluster.client('frames');
+  await using session = await client.session();
+  const semaphore = new Semaphore(session, path, { default: 5 });
+  await using _ = await semaphore.acquire();
+  const waiting = semaphore.acquire({ weight: 2 });
+  expect(await endOf(client.put(path, '3'))).toBe('NO_AUTH rejected');
+  await cluster.ops.put(path, '3');
+  await waiting.then(release);
+});
+
 it('a recipe reports a missing parent znode that lies above the granted path', { tags: 'slow' }, async () => {
   await cluster.setRights({ paths: ['/teams/shop'] });
   await using client = cluster.client('frames');
