@@ -81,7 +81,10 @@ export async function startGuardedCluster(cleanup: Cleanup) {
   };
 }
 
-async function writePolicy(file: string, { token = TOKENS.app, paths = ['/team/app'], readOnly = [] }: AppRights): Promise<void> {
+async function writePolicy(
+  file: string,
+  { token = TOKENS.app, paths = ['/team/app'], readOnly = [] }: AppRights,
+): Promise<void> {
   const hash = (text: string): string => `sha256:${createHash('sha256').update(text).digest('hex')}`;
   const policy = {
     callers: { ops: { token: hash(TOKENS.ops) }, app: { token: hash(token), subject: 'app' } },

@@ -67,7 +67,7 @@ test("a semaphore's stored limit is applied, pruned and undone as a value, while
   await client.put(`${root}/model`, '0');
   await held.pop()!.release();
   const paused = semaphore.acquire();
-  await resultOf('undo', root, '--at', `0x${raised.toString(16)}`, '--force');
+  await resultOf('undo', root, '--at', `0x${raised.toString(16)}`);
   held.push(await paused);
   await resultOf('apply', emptyDirectory, root, '--prune', '--force');
   expect(held.map(({ signal }) => signal.aborted)).toEqual([false, false]);

@@ -47,4 +47,3 @@ export function afterCounts(session: Session, act: (answers: unknown[]) => unkno
     return result;
   });
 }
-

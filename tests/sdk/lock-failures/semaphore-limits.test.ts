@@ -98,7 +98,10 @@ describe('a stored limit', () => {
   test('is seen if it is raised between a count and its watch', async ({ join, other, path }) => {
     await other.put(path, '0');
     const session = await join().client.session();
-    afterCounts(session, vi.fn().mockImplementationOnce(() => other.put(path, '1')));
+    afterCounts(
+      session,
+      vi.fn().mockImplementationOnce(() => other.put(path, '1')),
+    );
     expect(await stateOfAcquire(session, path, TWO)).toBe('ok');
   });
 

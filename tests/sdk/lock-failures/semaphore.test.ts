@@ -1,18 +1,22 @@
 /** The rules of a semaphore, and what each of its steps does when something intervenes. */
-import {
-  Lock,
-  MultiLock,
-  Semaphore,
-  withLock,
-  withPermit,
-  ZklError,
-  type Session,
-  type Watch,
-} from '@zkl/client-sdk';
+import { Lock, MultiLock, Semaphore, withLock, withPermit, ZklError, type Session, type Watch } from '@zkl/client-sdk';
 import { describe, expect, vi } from 'vitest';
 import { Contender } from '../../../packages/client-sdk/src/recipes/lock-queue/contender.js';
 import { sleep } from '../races/stopped-clock.js';
-import { acquire, addDead, afterCounts, afterJoin, aroundCommits, countOf, holdAll, nothing, stateOfAcquire, through, times, TRY } from './permits.js';
+import {
+  acquire,
+  addDead,
+  afterCounts,
+  afterJoin,
+  aroundCommits,
+  countOf,
+  holdAll,
+  nothing,
+  stateOfAcquire,
+  through,
+  times,
+  TRY,
+} from './permits.js';
 import { readsForRelease } from './release-cost.js';
 import { DENIED, denyMultiRead, expire, failTransactions, settle, stateOf, useScenes } from './scene.js';
 

@@ -306,7 +306,8 @@ export class PermitQueue {
       if (found.kind === 'failed') throw found.error;
       if (own !== undefined && found.stat?.czxid !== own.czxid) return undefined;
       const [entries, front, back] = [pageOf(queued), pageOf(lowest), pageOf(highest)];
-      for (const answer of optional) if (answer.kind === 'failed' && answer.error.code !== 'NO_NODE') throw answer.error;
+      for (const answer of optional)
+        if (answer.kind === 'failed' && answer.error.code !== 'NO_NODE') throw answer.error;
       const node = optional.find((answer) => answer.kind === 'node')?.node;
       if (this.stored !== undefined) await this.stored.update(node, zxid);
       const before = entries.children.filter(({ name }) => own === undefined || name < own.name);

@@ -264,7 +264,8 @@ class WaitingCalls {
     else this.#entries = [...unused, ...this.#entries].sort((a, b) => a.number - b.number);
     // The data or the weight may be the cause, so other calls get their own attempt.
     for (const [{ data, weight }, error] of failures)
-      for (const call of this.#calls) if (call.data === data && call.weight === weight) this.#remove(call).reject(error);
+      for (const call of this.#calls)
+        if (call.data === data && call.weight === weight) this.#remove(call).reject(error);
   }
 
   /**

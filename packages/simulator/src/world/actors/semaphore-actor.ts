@@ -85,7 +85,13 @@ async function call(client: WorldClient, session: Session, settings: PermitSetti
   await work(held);
 }
 
-async function hold(client: WorldClient, session: Session, settings: PermitSettings, held: Held, weight: number): Promise<void> {
+async function hold(
+  client: WorldClient,
+  session: Session,
+  settings: PermitSettings,
+  held: Held,
+  weight: number,
+): Promise<void> {
   let isDone = held.signal.aborted;
   held.signal.addEventListener('abort', () => (isDone = true), { once: true });
   client.log(`holds a permit with 0x${held.token.toString(16)}`);
