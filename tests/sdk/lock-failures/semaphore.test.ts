@@ -1,5 +1,5 @@
 /** The rules of a semaphore, and what each of its steps does when something intervenes. */
-import { Lock, MultiLock, Semaphore, withLock, withPermit, ZklError, type Session, type Watch } from '@zkl/client-sdk';
+import { Lock, MultiLock, withLock, withPermit, ZklError, type Session, type Watch } from '@zkl/client-sdk';
 import { describe, expect, vi } from 'vitest';
 import { Contender } from '../../../packages/client-sdk/src/recipes/lock-queue/contender.js';
 import { sleep } from '../races/stopped-clock.js';

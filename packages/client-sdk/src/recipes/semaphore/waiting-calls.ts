@@ -97,7 +97,7 @@ class WaitingCalls {
   #entries: OwnEntry[] = [];
   /** Nothing has happened to the entries since their join, so its count still describes them. */
   #isJoinNew = false;
-  /** The largest weight that was the next since the join. A larger one costs the session's place. */
+  /** The largest weight that was the next since the join. A larger one needs a new join. */
   #weight = 0;
   /** The data of the first entry. */
   #note = '';
@@ -140,7 +140,7 @@ class WaitingCalls {
     return own !== undefined && this.#limitOf(this.#next()) > 0 && (await this.queue.isStuck(own));
   };
 
-  /** A larger number also applies to the calls that came before it, which would otherwise starve. */
+  /** A larger number also applies to the earlier calls, which would otherwise starve. */
   #givenOf(call: Call | undefined): number {
     return Math.max(call?.given ?? 0, this.#given);
   }
@@ -269,8 +269,8 @@ class WaitingCalls {
   }
 
   /**
-   * Assigns the entries that are due, and any extras, to the oldest calls. The session keeps entries
-   * for the call after those, or else its last exchange joins again.
+   * Assigns the entries that are due, and any extras, to the oldest calls. The session keeps
+   * entries for the call after those, or else its last exchange joins again.
    */
   #plan(count: Count): Taking[] {
     const [entries, next] = [this.#entries, this.#next()!];
