@@ -121,14 +121,20 @@ test('`locks` shows the limit and the backlog of a semaphore, and `put` changes 
     const semaphore = new Semaphore(session, '/model', { default: 20 });
     for (let call = 0; call < calls; call++) void semaphore.acquire().catch(() => undefined);
   };
-  const shown = (text: string) =>
-    until(async () => (await run('locks', '/model', '--entries', '1')).stdout.includes(`\n/model: ${text}\n`));
+  const inspector = new Inspector(cluster.client());
+  const shown = async (limit: number): Promise<string> => {
+    await until(async () => {
+      const [lock] = (await inspector.listLocks('/model')).locks;
+      return lock?.limit === limit && lock.waitingCalls === 300;
+    });
+    return (await run('locks', '/model', '--entries', '1')).stdout;
+  };
   wait(ann, 30);
   await until(async () => (await ann.exists('/model/permits'))?.numChildren === 20);
   wait(bob, 290);
-  await shown('20 of 20, about 300 waiting');
+  expect(await shown(20)).toContain('\n/model: 20 of 20, about 300 waiting\n');
   const [listed] = (await run('locks', '/model', '--json')).json();
   expect(listed).toMatchObject({ holderCount: 20, limit: 20, waitingCalls: 300 });
   expect((await run('put', '/model', '0')).code).toBe(0);
-  await shown('20 of 0 (paused), about 300 waiting');
+  expect(await shown(0)).toContain('\n/model: 20 of 0 (paused), about 300 waiting\n');
 });
