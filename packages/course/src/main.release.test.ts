@@ -106,7 +106,7 @@ describe('the finale', TIMEOUT, () => {
     const record = `appendFileSync(${JSON.stringify(pids)}, process.pid + ' ');`;
     solve(
       exercise,
-      `import { appendFileSync } from 'node:fs';${referenceOf(exercise).code.replace('const holders', `${record} $&`)}`,
+      `import { appendFileSync } from 'node:fs';${referenceOf(exercise).code.replace('let best', `${record} $&`)}`,
     );
     expect(await course('run', '--size', '4')).toEqual(ended(0, /^2 .*zkl's code\n3 .*your code/));
     expect(existsSync(join(folder.path, 'cluster-4', '.zkl'))).toBe(true);

@@ -31,14 +31,22 @@ export const CUTS = {
     },
   ],
   'election.ts': [
-    { path: ELECTION, from: 'a.epoch - b.epoch || compareZxid(a.zxid, b.zxid) ||', put: '$adapter.compare(a, b) ||' },
     { path: ELECTION, from: 'a.epoch - b.epoch || compareZxid(a.zxid, b.zxid);', put: '$adapter.compare(a, b);' },
     {
       path: ELECTION,
-      from: 'if (leader !== self && !this.#agrees(leader))',
-      put: `if ($adapter.isPlainElection(this.#ctx, this.#vote))
-          return $adapter.hasQuorum(this.#ctx, this.#vote, this.#ballots, (each) => this.#counts(each));
+      from: 'return isWilling',
+      put: `const countsItself = this.#counts(this.#ctx.standing, this.#position);
+        const counts = (peer) => this.#included.has(peer) && this.#takesPart(peer);
+        if (isWilling && countsItself && $adapter.isPlainElection(this.#ctx, this.#ballots))
+          return $adapter.stands(this.#ctx, this.#position, this.#ballots, counts);
         $&`,
+    },
+    {
+      path: ELECTION,
+      from: 'for (const [peer, { vote }]',
+      put: `if ($adapter.isPlainElection(this.#ctx, this.#ballots))
+          best = $adapter.chooseVote(best, this.#ballots, this.#included);
+        else $&`,
     },
   ],
   'follower.ts': [

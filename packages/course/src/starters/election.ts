@@ -1,5 +1,28 @@
 // Exercise 3: docs/course/3-who-should-lead.md
-import { compareZxid, type Standing, type Vote } from '@zkl/consensus';
+import { compareZxid, type Vote } from '@zkl/consensus';
+
+/**
+ * Rule 1: whether this server stands.
+ *
+ * @param own - A vote for this server.
+ * @param votes - The latest vote of each other server that it hears.
+ * @param size - The number of all servers, including this one and dead ones.
+ */
+export function stands(own: Vote, votes: readonly Vote[], size: number): boolean {
+  // YOUR TURN: this server stands even if it cannot win.
+  return true;
+}
+
+/**
+ * Rule 2: returns this server's vote, which is `own` or one of the ballots.
+ *
+ * @param own - A vote for this server if it stands, and otherwise for nobody.
+ * @param ballots - The latest vote of each other server that it hears, by that server's id.
+ */
+export function chooseVote(own: Vote, ballots: ReadonlyMap<number, Vote>): Vote {
+  // YOUR TURN: this server never votes for another.
+  return own;
+}
 
 /** Positive if `a` has the better history, negative if `b` does, and otherwise 0. */
 export function compareHistories(a: Vote, b: Vote): number {
@@ -7,37 +30,7 @@ export function compareHistories(a: Vote, b: Vote): number {
   return 0;
 }
 
-/** How servers rank votes. It is 0 only for the same candidate with the same history. */
-function compareVotes(a: Vote, b: Vote): number {
-  return compareHistories(a, b) || a.leader - b.leader;
-}
-
-export interface Context {
-  readonly id: number;
-  readonly standing: Standing;
-  /** `voters` has the ids of all servers, including this one and dead ones. */
-  readonly quorums: { readonly voters: readonly number[] };
-}
-
-/** The latest vote of each other server that has sent one, by its id. */
-export type Ballots = ReadonlyMap<number, { readonly vote: Vote; readonly standing: Standing }>;
-
-export class Tally {
-  readonly #ctx: Context;
-  readonly #vote: Vote;
-  readonly #ballots: Ballots;
-  readonly #counts: (standing: Standing) => boolean;
-
-  constructor(ctx: Context, vote: Vote, ballots: Ballots, counts: (standing: Standing) => boolean) {
-    this.#ctx = ctx;
-    this.#vote = vote;
-    this.#ballots = ballots;
-    this.#counts = counts;
-  }
-
-  /** Whether the election is over. Called, on a new instance, whenever a vote may have changed. */
-  hasQuorum(): boolean {
-    // YOUR TURN: this server treats its own vote as a majority.
-    return true;
-  }
+/** Whether `a` is the better vote. If the histories are equal, the higher id is better. */
+function isBetter(a: Vote, b: Vote): boolean {
+  return (compareHistories(a, b) || a.leader - b.leader) > 0;
 }
