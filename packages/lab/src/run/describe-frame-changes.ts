@@ -2,7 +2,7 @@
 import { isCut, isCutOff, linesOf, type Frame } from './recorded-frame.js';
 import type { ServerView } from './server-view.js';
 import { commonLength, writesAfter } from './linked-log-blocks.js';
-import { nameWrites } from './phrases.js';
+import { describeVote, nameWrites } from './phrases.js';
 
 export interface EventLine {
   readonly at: number;
@@ -19,6 +19,8 @@ const REASONS: Readonly<Record<string, string>> = {
   'the leader is silent, and another server looks for one': 'its leader is not responding',
   'the quorum is silent': 'it cannot reach a majority',
   'no quorum followed in time': 'too few servers followed it',
+  'the elected server no longer stands': 'the server that it voted for has withdrawn',
+  'the cluster already exists': 'it has heard from a server with data, so it starts no new cluster',
   'the server asked to lead does not': 'the elected server is not leading',
 };
 
@@ -65,7 +67,8 @@ function reportRole(old: ServerView, view: ServerView, report: Report): void {
   const { id, role, vote, epoch, lookingBecause: why } = view;
   if (role !== old.role && role === 'looking')
     report('minor', `Server ${id} looks for a leader: ${REASONS[why] ?? why}.`);
-  if (vote !== old.vote && vote !== undefined && vote !== id) report('minor', `Server ${id} votes for ${vote}.`);
+  // Nearly every server begins an election by standing, which is not worth a line.
+  if (vote !== (old.vote ?? id) && vote !== undefined) report('minor', `Server ${id} ${describeVote(id, vote)}.`);
   if (role !== old.role && role === 'leading') report('major', `Server ${id} wins the election.`);
   if (old.serving || !view.serving) return;
   if (role === 'leading') report('major', `Server ${id} is the leader${epoch > 1 ? `: epoch ${epoch} starts` : ''}.`);

@@ -1,5 +1,6 @@
 /** Phrases that several texts of the lab share. */
-import { cellsOf, type ServerView } from './server-view.js';
+import type { ServerId } from '@zkl/consensus';
+import { cellsOf, NOBODY, type ServerView } from './server-view.js';
 import type { Write } from './linked-log-blocks.js';
 
 export const CELL_WORDS = { kept: 'committed', disk: 'on disk', received: 'received' } as const;
@@ -13,10 +14,15 @@ export function nameWrites(writes: readonly Write[]): string {
 /** The label under a server. The roles have the same names as in the console. */
 export function describeRole({ id, state, role, serving, vote, quorums }: ServerView): string {
   if (state !== 'up') return state;
-  if (role === 'looking') return vote === undefined ? 'looking' : `votes for ${vote}`;
+  if (role === 'looking') return vote === undefined ? 'looking' : describeVote(id, vote);
   if (role === 'leading') return serving ? 'leader' : 'elected';
   if (!serving) return 'syncing';
   return quorums?.isVoter(id) === false ? 'observer' : 'follower';
+}
+
+export function describeVote(id: ServerId, vote: ServerId): string {
+  if (vote === NOBODY) return 'does not stand';
+  return vote === id ? 'stands' : `votes for ${vote}`;
 }
 
 /** `Log of server 2: A, B committed; C on disk`. */

@@ -3,7 +3,7 @@ import { isServingLeader, type Checker, type CoreServer, type NetworkObserver, t
 import { describeChanges, type EventLine } from './describe-frame-changes.js';
 import { CLIENTS, countUntil, EMPTY_FRAME, leadersOf, linkKey, type Flight, type Frame } from './recorded-frame.js';
 import { AcknowledgedWrites } from './acknowledged-writes.js';
-import { stateOf, viewOf, type ServerView } from './server-view.js';
+import { NOBODY, stateOf, viewOf, type ServerView } from './server-view.js';
 import { letterOf, Writes, writesAfter } from './linked-log-blocks.js';
 
 /** How long a message takes between the clients and a server. */
@@ -74,7 +74,7 @@ export class Recorder implements Checker, NetworkObserver {
 
   onSent(link: Link, message: Message, arrivesAt: number | undefined): void {
     const look = this.#lookOf(message);
-    if (look.shape === 'vote') this.#votes.set(link[0], Number(look.label));
+    if (message.kind === 'notification' && message.state === 'looking') this.#votes.set(link[0], message.vote.leader);
     if (arrivesAt === undefined) this.#fly(link, look, BLOCKED_UNITS, true);
     else this.#fly(link, look, arrivesAt - this.#now());
   }
@@ -93,6 +93,8 @@ export class Recorder implements Checker, NetworkObserver {
   /** Records a frame, if the event has changed anything that is shown. */
   afterEvent(running: readonly CoreServer[], bugs: string): void {
     const before = this.#frames.at(-1) ?? EMPTY_FRAME;
+    // A server without peers sends no vote, so its last one may be outdated.
+    if (running.filter(({ core }) => core !== undefined).length === 1) this.#votes.clear();
     const servers = running.map((server, index) => this.#view(server, before.servers[index]));
     const cuts = this.#cuts;
     const { committed, lost } = this.#acknowledged;
@@ -134,10 +136,9 @@ export class Recorder implements Checker, NetworkObserver {
       }
       case 'ack':
         return { shape: 'tick', label: '', epoch: message.zxid.epoch };
-      case 'notification': {
-        const { leader } = message.vote;
-        return message.state === 'looking' && leader > 0 ? { shape: 'vote', label: String(leader), epoch: 0 } : TALK;
-      }
+      case 'notification':
+        if (message.state !== 'looking') return TALK;
+        return { shape: 'vote', label: message.vote.leader === NOBODY ? '–' : String(message.vote.leader), epoch: 0 };
       case 'ping':
       case 'pong':
       case 'commit':

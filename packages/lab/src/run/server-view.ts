@@ -10,6 +10,9 @@ import {
 } from '@zkl/consensus';
 import { commonLength, writesAfter, type Write, type Writes } from './linked-log-blocks.js';
 
+/** The candidate in the vote of a server that neither stands nor supports another. */
+export const NOBODY = 0;
+
 export interface ServerView {
   readonly id: ServerId;
   readonly state: 'up' | 'frozen' | 'dead';
@@ -17,6 +20,7 @@ export interface ServerView {
   readonly serving: boolean;
   readonly epoch: number;
   readonly leader: ServerId | undefined;
+  /** The candidate in the last vote that a looking server has sent. */
   readonly vote: ServerId | undefined;
   /** Who votes according to this server's log. A dead server keeps what it last used. */
   readonly quorums: Quorums | undefined;

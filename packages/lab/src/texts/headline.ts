@@ -118,13 +118,13 @@ function describeVacancy(frame: Frame): Headline {
   }
   if (able.every(({ serving }) => serving))
     return { title: 'The leader is gone.', text: 'The others have not noticed yet.' };
-  const isById = frame.bugs.includes('elect-by-id');
-  return {
-    title: 'There is no leader. They vote.',
-    text: isById
-      ? 'The highest id wins, no matter which writes it missed.'
-      : 'The server with the most up-to-date log wins. The highest id breaks a tie.',
-  };
+  return { title: 'There is no leader. They vote.', text: describeElection(frame) };
+}
+
+function describeElection({ bugs }: Frame): string {
+  if (bugs.includes('elect-by-id')) return 'The highest id wins, no matter which writes it missed.';
+  if (bugs.includes('stand-without-quorum')) return 'A server stands even if no majority could vote for it.';
+  return 'A server stands while a majority could vote for it. The most up-to-date log wins, and then the highest id.';
 }
 
 function describeRefusal({ servers, lost }: Frame): Headline {

@@ -33,7 +33,11 @@ const TRUTHS: Record<string, [asked: string[], answer: string, shown: string[]]>
   ],
   'Half-way': [['committed ABCDE.', '4 follower ABCDEf'], 'It is kept', ['5 dead', '4 leader ABCDEFG']],
   Alone: [['5 leader ABCDEfgh'], 'They are dropped', ['5 follower ABCDEFI', 'committed ABCDEI']],
-  'Two halves': [['5 leader'], 'The three others', ['3 leader ABCDEFI', '4 votes', '5 votes', 'committed ABCDEI']],
+  'Two halves': [
+    ['5 leader'],
+    'The three others',
+    ['3 leader ABCDEFI', '4 does not stand', '5 does not stand', 'committed ABCDEI'],
+  ],
   'Two leaders': [
     ['Two servers believe', '5 frozen', '4 leader'],
     'Only 4 can',
@@ -51,6 +55,16 @@ const TRUTHS: Record<string, [asked: string[], answer: string, shown: string[]]>
     'It tells the others to forget',
     ['4 elected', 'Leader 4 forgot F, G, H, I.'],
   ],
+  'Who may stand': [
+    ['3 follower ABCDEf', '4 follower ABCDEf', '5 leader'],
+    'Server 3',
+    ['3 leader', '4 follower', 'committed ABCDEFH'],
+  ],
+  'Who may stand, with a bug': [
+    ['3 follower ABCDEf', '4 follower ABCDEf', '5 leader'],
+    'Nobody',
+    ['There is no leader', '1 votes for 2', '2 stands', '3 votes for 4', '4 stands'],
+  ],
   'Changing the voters': [
     ['1 observer', '2 observer', '3 follower', '5 leader'],
     'Two of three are enough',
@@ -59,7 +73,7 @@ const TRUTHS: Record<string, [asked: string[], answer: string, shown: string[]]>
   'Changing the voters too late': [
     ['1 follower', '5 leader', 'committed ABCDE.'],
     'The change fails',
-    ['No majority is left', '4 votes', '5 votes', 'committed ABCDE'],
+    ['No majority is left', '4 does not stand', '5 does not stand', 'committed ABCDE'],
   ],
 };
 
@@ -70,6 +84,22 @@ it.each(LESSONS)('the lesson $title shows what its text claims', ({ title, link,
   expect(answers[right]).toBe(answer);
   watch(player, until);
   for (const fact of shown) expect(picture(player).join('\n')).toContain(fact);
+});
+
+it('a server that cannot win withdraws, and with the bug keeps the majority without a leader', () => {
+  const [right, wrong] = LESSONS.filter(({ title }) => title.startsWith('Who may stand')).map(({ link }) =>
+    new Player({ ...parseMoment(link), at: 50_000 }).run.record.eventLog
+      .filter(({ at }) => at > 2_300)
+      .map(({ text }) => text),
+  );
+  expect(right).toContain('Server 4 does not stand.');
+  expect(wrong!.join('\n')).not.toMatch(/does not stand|wins the election/);
+});
+
+it('the last running server is not shown with its outdated vote', () => {
+  const player = new Player(parseMoment('#seed=4&servers=3&do=2100:freeze.2,2100:kill.3,2250:kill.2&at=2249'));
+  expect(describeRole(player.frame.servers[0]!)).toBe('stands');
+  expect(describeRole(watch(player, 3_000).frame.servers[0]!)).toBe('looking');
 });
 
 it('a change of voters is narrated in two steps, and is rejected in a storm', () => {

@@ -15,6 +15,7 @@ export interface Lesson {
 }
 
 const SPLIT = [1, 2, 3].flatMap((id) => [`2101:cut.${id}-4`, `2101:cut.${id}-5`]).join(',');
+const CUT_FROM_TWO = '2100:cut.1-4,2100:cut.2-4';
 
 export const LESSONS: readonly Lesson[] = [
   {
@@ -59,7 +60,7 @@ export const LESSONS: readonly Lesson[] = [
   },
   {
     title: 'Two leaders',
-    link: '#seed=4&do=2103:freeze.5,3956:wake.5&at=3955',
+    link: '#seed=4&do=2103:freeze.5,3901:wake.5&at=3900',
     until: 4900,
     situation:
       'Server 5 was frozen, as in a long garbage collection pause. The others elected 4. Now 5 wakes up, and believes it is still the leader.',
@@ -109,6 +110,26 @@ export const LESSONS: readonly Lesson[] = [
     answers: ['It fetches what it missed', 'It tells the others to forget'],
     right: 1,
     why: 'Followers adopt the leader’s log, never the other way round. So 4 orders them to drop committed writes, and zkl stops with an error.',
+  },
+  {
+    title: 'Who may stand',
+    link: `#seed=4&do=${CUT_FROM_TWO},2301:kill.5&at=2300`,
+    until: 4400,
+    situation: 'Server 4 cannot reach 1 and 2. All logs are equal, so the highest id is the best candidate.',
+    question: 'Now 5 dies. Who will lead?',
+    answers: ['Server 4', 'Server 3', 'Nobody'],
+    right: 1,
+    why: 'A server stands for election only while a majority could vote for it. Server 4 hears only 3, so it withdraws, and 3 is the best that is left.',
+  },
+  {
+    title: 'Who may stand, with a bug',
+    link: `#seed=4&do=2100:bugs.stand-without-quorum,${CUT_FROM_TWO},2301:kill.5&at=2300`,
+    until: 4400,
+    situation: 'Server 4 cannot reach 1 and 2 again. This time a server stands even if it cannot win.',
+    question: 'Now 5 dies. Who will lead?',
+    answers: ['Server 4', 'Server 3', 'Nobody'],
+    right: 2,
+    why: 'Server 3 votes for 4, the best that it hears. So 4 has two votes, and 2 has two. Servers 1, 2 and 3 are a healthy majority, but never get a leader.',
   },
   {
     title: 'Changing the voters',
