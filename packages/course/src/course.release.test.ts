@@ -19,6 +19,11 @@ it('a right checker that misnames its violation gets a message on the name, not 
   expect(failure).toMatch(/Yours: .* of too-early.\nWhy: .*by its name: throw new Violation\('durable-on-quorum'/);
 });
 
+it('a right rule 1 with a relayed vote gets a message on rule 2', async () => {
+  const failure = await failureOf(referenceOf(EXERCISES[2]!), 'vote.leader === id', 'true');
+  expect(failure).toMatch(/Yours: votes for 5.\nWhy: .*does not hear 5 itself/);
+});
+
 describe('a failure names the file and the line', () => {
   const reference = referenceOf(EXERCISES[4]!);
   const line = reference.code.split('\n').findIndex((text) => text.includes('const inContact')) + 1;

@@ -18,6 +18,7 @@ const votes = (from: number, ...given: Parameters<typeof vote>): Ballot => [from
 const stands = (id: number, epoch?: number, last?: string): Ballot => votes(id, id, epoch, last);
 
 const OWN = vote(3);
+const UNHEARD = 'it does not hear 5 itself, so 5 may be dead or out of its reach (rule 2)';
 
 /** The stages follow the order of the student's functions. None needs a later function. */
 export function gradeElection(seeds: number): Stage[] {
@@ -51,9 +52,9 @@ function supportScenes(): Scene[] {
     election([votes(1, NOBODY), votes(2, 5)], 'votes for nobody', taken),
     election([stands(1), stands(2)], 'stands', 'both will change their votes when they hear of a better candidate'),
     election([votes(1, 3), votes(2, 3)], 'leads', 'a server that already votes for it counts too'),
-    election([votes(4, NOBODY), votes(5, NOBODY)], 'stands', 'a server with a higher id may be unable to win itself'),
+    election([votes(2, NOBODY), votes(4, NOBODY)], 'stands', 'a server with a higher id may be unable to win itself'),
     election([votes(1, NOBODY), votes(2, 5), votes(4, NOBODY)], 'stands', 'servers 1, 3 and 4 are a majority'),
-  ];
+  ].map((scene) => ({ ...scene, whyOf: (yours) => (yours === 'votes for 5' ? UNHEARD : undefined) }));
 }
 
 function bestCandidateScenes(): Scene[] {
@@ -69,11 +70,10 @@ function bestCandidateScenes(): Scene[] {
 }
 
 function relayedVoteScenes(): Scene[] {
-  const unheard = 'server 5 may be dead or out of reach, and then 3 could not follow it';
   const withdrawn = 'a server stands only while it votes for itself, and 5 does not';
   return [
-    election([votes(1, 5), votes(2, 5)], 'votes for nobody', unheard),
-    election([votes(1, 5), stands(4)], 'votes for 4', unheard),
+    election([votes(1, 5), votes(2, 5)], 'votes for nobody', UNHEARD),
+    election([votes(1, 5), stands(4)], 'votes for 4', UNHEARD),
     election([votes(1, 5), votes(5, NOBODY)], 'votes for nobody', withdrawn),
     election([votes(1, 5), votes(5, 4), stands(4)], 'follows 4', withdrawn),
   ];
