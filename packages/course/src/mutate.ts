@@ -7,12 +7,8 @@ import { referenceOf } from './sample-answers.js';
 import { GraderBundle } from './grader-bundle.js';
 import { EXERCISES } from './exercises.js';
 
-const STILL_NOT_ZERO = 'the switch turns only a non-zero order into false, which is not 0 either';
-
 /** The changes that break no rule, and why. */
 const HARMLESS: Readonly<Record<string, string>> = {
-  'compareHistories(a, b) || a.leader - b.leader  ->  false': STILL_NOT_ZERO,
-  'a.leader - b.leader  ->  false': STILL_NOT_ZERO,
   'compareZxid(committed, follower.last) < 0  ->  compareZxid(committed, follower.last) <= 0':
     'it chooses between two equal zxids',
 };
