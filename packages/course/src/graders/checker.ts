@@ -33,7 +33,7 @@ export const WITNESSES: Readonly<Record<string, number>> = {
   'ack-before-durable': 3,
   'leader-counts-undurable': 3,
   'driver-releases-before-flush': 3,
-  'ack-new-leader-before-durable': 28,
+  'ack-new-leader-before-durable': 5,
   'ack-counts-as-new-leader-ack': 5,
   'serve-without-quorum': 5,
 };
