@@ -53,8 +53,8 @@ export class ElectionPeers {
   }
 
   /**
-   * Returns the peers that are not silent. One that has just reconnected may be in a crash loop, and
-   * would win after every restart. It is left out too if the others can do without it.
+   * Returns the peers that are not silent. One that has just reconnected may be in a crash loop,
+   * and would win after every restart. It is left out too if the others can do without it.
    *
    * @param takesPart - Whether a peer is looking, and its vote for this server would count.
    */

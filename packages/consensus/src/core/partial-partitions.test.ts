@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { Story } from '../testing/story.js';
 import { DEFAULT_TICKS } from './tick-timeouts.js';
 
-/** Three seconds with the default timing. The transport closes a silent connection that late too. */
+/** Three seconds with the default timing. Only then would the transport close a silent link. */
 const OUTAGE_TICKS_MAX = 6 * DEFAULT_TICKS.election;
 /** A leader without a quorum steps down sooner than this. */
 const STEADY_TICKS = 2 * DEFAULT_TICKS.election;

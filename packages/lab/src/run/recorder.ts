@@ -26,7 +26,6 @@ export class Recorder implements Checker, NetworkObserver {
   readonly #frames: Frame[] = [];
   readonly #flights: Flight[] = [];
   readonly #acknowledged = new AcknowledgedWrites();
-  readonly #votes = new Map<ServerId, ServerId>();
   readonly #touched = new Set<ServerId>();
   readonly #labels = new WeakMap<Uint8Array, string>();
   #cuts = EMPTY_FRAME.cuts;
@@ -53,10 +52,6 @@ export class Recorder implements Checker, NetworkObserver {
   readonly onDurable = this.touch;
   readonly onWiped = this.touch;
 
-  onStart({ id }: CoreServer): void {
-    this.#votes.delete(id);
-  }
-
   onProposed(_: CoreServer, block: Block): void {
     this.writes.add(block, () => this.#labels.get(block.payload) ?? letterOf(this.#letters++));
   }
@@ -74,7 +69,6 @@ export class Recorder implements Checker, NetworkObserver {
 
   onSent(link: Link, message: Message, arrivesAt: number | undefined): void {
     const look = this.#lookOf(message);
-    if (message.kind === 'notification' && message.state === 'looking') this.#votes.set(link[0], message.vote.leader);
     if (arrivesAt === undefined) this.#fly(link, look, BLOCKED_UNITS, true);
     else this.#fly(link, look, arrivesAt - this.#now());
   }
@@ -93,8 +87,6 @@ export class Recorder implements Checker, NetworkObserver {
   /** Records a frame, if the event has changed anything that is shown. */
   afterEvent(running: readonly CoreServer[], bugs: string): void {
     const before = this.#frames.at(-1) ?? EMPTY_FRAME;
-    // A server without peers sends no vote, so its last one may be outdated.
-    if (running.filter(({ core }) => core !== undefined).length === 1) this.#votes.clear();
     const servers = running.map((server, index) => this.#view(server, before.servers[index]));
     const cuts = this.#cuts;
     const { committed, lost } = this.#acknowledged;
@@ -112,8 +104,7 @@ export class Recorder implements Checker, NetworkObserver {
   #view(server: CoreServer, before: ServerView | undefined): ServerView {
     const { id } = server;
     if (!this.#touched.delete(id) && before?.state === stateOf(server)) return before;
-    const view = viewOf(server, this.writes, before, this.#votes.get(id));
-    if (view.serving) this.#votes.delete(id);
+    const view = viewOf(server, this.writes, before);
     const answered = isServingLeader(view) ? this.#acknowledged.observe(view).at(-1) : undefined;
     if (answered !== undefined) {
       this.#fly([id, CLIENTS], { shape: 'write', label: `${answered.label}✓`, epoch: view.epoch }, CLIENT_UNITS);

@@ -20,7 +20,7 @@ export interface ServerView {
   readonly serving: boolean;
   readonly epoch: number;
   readonly leader: ServerId | undefined;
-  /** The candidate in the last vote that a looking server has sent. */
+  /** The candidate for which a looking server votes. */
   readonly vote: ServerId | undefined;
   /** Who votes according to this server's log. A dead server keeps what it last used. */
   readonly quorums: Quorums | undefined;
@@ -57,7 +57,7 @@ export function stateOf({ core, paused }: Observed): ServerView['state'] {
 }
 
 /** Captures a server's state. Returns `before` itself if nothing has changed. */
-export function viewOf(server: Observed, writes: Writes, before?: ServerView, vote?: ServerId): ServerView {
+export function viewOf(server: Observed, writes: Writes, before?: ServerView): ServerView {
   const { id, core, disk } = server;
   const { role = 'looking', serving = false, epoch = 0, leader } = core?.status ?? {};
   const last = writes.at(core?.last ?? disk.last);
@@ -68,7 +68,7 @@ export function viewOf(server: Observed, writes: Writes, before?: ServerView, vo
     serving,
     epoch,
     leader,
-    vote: role === 'looking' ? vote : undefined,
+    vote: core?.vote?.leader,
     quorums: core?.quorums ?? before?.quorums,
     lookingBecause: core?.lookingBecause ?? '',
     patienceTicks: serving ? core?.patienceTicks : undefined,

@@ -99,7 +99,7 @@ it('a server that cannot win withdraws, and with the bug keeps the majority with
 it('the last running server is not shown with its outdated vote', () => {
   const player = new Player(parseMoment('#seed=4&servers=3&do=2100:freeze.2,2100:kill.3,2250:kill.2&at=2249'));
   expect(describeRole(player.frame.servers[0]!)).toBe('stands');
-  expect(describeRole(watch(player, 3_000).frame.servers[0]!)).toBe('looking');
+  expect(describeRole(watch(player, 3_000).frame.servers[0]!)).toBe('does not stand');
 });
 
 it('a change of voters is narrated in two steps, and is rejected in a storm', () => {
