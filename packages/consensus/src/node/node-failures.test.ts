@@ -107,6 +107,21 @@ describe('a stop', () => {
     expect([await leader.after(20), onStopped.mock.calls.length]).toEqual([outcome, 1]);
   });
 
+  it('of a leader passes read barriers until its pending writes are committed', async () => {
+    const { leader, follower } = await start([1, 2]);
+    const resume = stall(follower);
+    leader.write();
+    await pass(5);
+    const stopped = leader.node.stop();
+    leader.read();
+    expect(await leader.after(20)).toBe('read passed');
+    resume();
+    expect(await leader.after(20)).toBe('applied');
+    await stopped;
+    leader.read();
+    expect(await leader.after(0)).toBe('read leaving');
+  });
+
   it('closes the store only after a snapshot has ended', async () => {
     const { leader } = await start([1]);
     leader.write();
