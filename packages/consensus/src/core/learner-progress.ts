@@ -126,10 +126,12 @@ export class LearnerProgress {
     this.#inflightBytes += bytes;
   }
 
-  onPong(number: number): void {
+  onPong(barrier: number, isOutOfBand = false): void {
+    this.barrier = Math.max(this.barrier, barrier);
+    // The ping has overtaken the blocks in transit, so this is no receipt for them.
+    if (isOutOfBand) return;
     this.lastPongAt = this.#clock.now;
-    this.barrier = Math.max(this.barrier, number);
-    this.link.onPong(number);
+    this.link.onPong(barrier);
   }
 
   onDurable(zxid: Zxid): void {

@@ -6,10 +6,10 @@ import { compareZxid, type Zxid } from './zxid.js';
 export const LINK_BYTES_MIN = 64 * 1024;
 
 /**
- * Keeps the queue of the link to one learner short. Pings cannot overtake blocks, and every
- * linearizable read and session heartbeat waits for a ping. So the leader sends only what the link
- * delivers within a target time. A pong is a receipt too, so that a slow disk is not mistaken for a
- * slow link.
+ * Keeps the queue of the link to one learner short. Only out-of-band pings can overtake blocks:
+ * the learner's reads and its check of the leader wait behind them. So the leader sends only what
+ * the link delivers within a target time. A pong in order is a receipt too, so that a slow disk is
+ * not mistaken for a slow link.
  */
 export class LinkWindow {
   readonly #clock: TickClock;

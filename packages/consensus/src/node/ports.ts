@@ -217,7 +217,8 @@ export interface PeerEvents {
 
 /**
  * Carries messages between servers. While a connection lasts, messages arrive in order and at most
- * once. Without a connection they are dropped.
+ * once. Without a connection they are dropped. A transport may also deliver copies of pings ahead
+ * of that order, marked `isOutOfBand`. It must then keep the mark on their pongs.
  *
  * The set of peers may change at any time, and need not match the node's member list: the node
  * accepts events for any id, and may send to an id that the transport does not know. A transport

@@ -112,7 +112,7 @@ describe('the handshake', () => {
     ['UNKNOWN_SERVER', { id: 1 }, /server that it dialled both have id 1/],
     ['BAD_PROOF', { secret: 'another' }, /set the same peer secret/],
     ['BAD_PROOF', { secret: '' }, /set the same peer secret/],
-    ['VERSION_MISMATCH', { versions: { min: 5, max: 6 } }, TOO_FAR_APART],
+    ['VERSION_MISMATCH', { versions: { min: 6, max: 7 } }, TOO_FAR_APART],
     ['VERSION_MISMATCH', { versions: { min: 1, max: 1 } }, TOO_FAR_APART],
     ['VERSION_MISMATCH', { versions: { min: 1, max: 3 } }, TOO_FAR_APART],
     ['VERSION_MISMATCH', ofRelease('0.4.0'), TOO_FAR_APART],

@@ -24,7 +24,9 @@ import { PeerError } from '../peer-error.js';
 import type { PeerSecrets, PeerSecurity } from './peer-security.js';
 
 /** The peer protocol versions that this release supports. */
-export const PEER_PROTOCOL_VERSIONS: VersionRange = { min: 4, max: 4 };
+export const PEER_PROTOCOL_VERSIONS: VersionRange = { min: 4, max: 5 };
+/** From this version, the accepting side of a connection sends heartbeats out of band. */
+export const OUT_OF_BAND_VERSION = 5;
 
 const OLD_RELEASE = /^0\.(?:\d|1[0-2])\./;
 

@@ -34,10 +34,19 @@ type InternalFrame =
   | { readonly kind: 'linkPong'; readonly nonce: number }
   | { readonly kind: 'refusal'; readonly error: PeerError };
 
+/** The frames that the accepting side may send, besides those of `InternalFrame`. */
+const OUT_OF_BAND_FRAMES: ReadonlySet<number> = new Set([
+  FRAME.ping,
+  FRAME.pong,
+  FRAME.touch,
+  FRAME.touchAck,
+  FRAME.sessionMoved,
+]);
+
 /**
  * One of the two connections with a peer, after the handshake. It decodes frames and checks
- * liveness with pings. Messages flow only from the dialling server to the accepting one, but pings
- * and pongs flow both ways.
+ * liveness with pings. Messages flow in order from the dialling server to the accepting one. The
+ * opposite direction is *out of band*: it carries only heartbeats, which thus wait for no data.
  */
 export class PeerLink {
   readonly frames: FrameSocket;
@@ -52,15 +61,12 @@ export class PeerLink {
     this.#silentIntervalsMax = silentIntervalsMax;
   }
 
-  /**
-   * Starts reading frames. Pass `onEvent` for an incoming connection. Without it, anything but a
-   * ping, pong or refusal is a protocol error.
-   */
-  read(onEvent?: (event: LinkEvent) => void): void {
+  /** Starts reading frames. An outgoing connection receives only those that are out of band. */
+  read(direction: 'incoming' | 'outgoing', onEvent: (event: LinkEvent) => void): void {
     this.frames.read((frame) => {
       let event: LinkEvent | InternalFrame;
       try {
-        event = decodeFrame(frame, onEvent !== undefined);
+        event = decodeFrame(frame, direction === 'incoming');
       } catch (error) {
         // Send a refusal, so that the peer can log why the connection is closed.
         this.frames.refuse(peerErrorOf(error, 'MALFORMED_FRAME'));
@@ -70,7 +76,7 @@ export class PeerLink {
       // peer.
       if (event.kind === 'linkPing') this.#write(FRAME.linkPong, event.nonce);
       else if (event.kind === 'refusal') this.frames.close(event.error);
-      else if (event.kind !== 'linkPong') onEvent?.(event);
+      else if (event.kind !== 'linkPong') onEvent(event);
     });
   }
 
@@ -139,10 +145,16 @@ function decodeFrame(frame: Buffer, incoming: boolean): LinkEvent | InternalFram
     case FRAME.refusal:
       return { kind: 'refusal', error: decodeRefusal(cursor) };
     default:
-      if (!incoming)
-        throw cursor.fault('the accepting side of a peer connection may send only pings, pongs and refusals');
-      return decodeEvent(cursor);
+      return incoming ? decodeEvent(cursor) : decodeOutOfBand(cursor);
   }
+}
+
+function decodeOutOfBand(cursor: FrameCursor): LinkEvent {
+  if (!OUT_OF_BAND_FRAMES.has(cursor.kind))
+    throw cursor.fault('the accepting side of a peer connection may send only heartbeats and refusals');
+  const event = decodeEvent(cursor);
+  if (event.kind !== 'message' || (event.message.kind !== 'ping' && event.message.kind !== 'pong')) return event;
+  return { kind: 'message', message: { ...event.message, isOutOfBand: true } };
 }
 
 function decodeEvent(cursor: FrameCursor): LinkEvent {

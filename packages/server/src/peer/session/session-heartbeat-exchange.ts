@@ -25,7 +25,7 @@ export class TouchExchange {
   #nextBatch = 1;
   #ended = false;
 
-  /** @param frames - The outgoing connection, which carries both batches and responses. */
+  /** @param frames - The connection on which this server sends both batches and responses. */
   constructor(frames: FrameSocket) {
     this.#frames = frames;
   }

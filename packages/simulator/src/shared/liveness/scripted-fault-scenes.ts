@@ -168,17 +168,20 @@ export class Scenes<V extends FaultyServer> {
   /**
    * The leader's bytes keep arriving, but a large value would take longer than a session lasts.
    *
-   * Reads must be at most 2 `syncTimeouts` + 6 apart.
+   * Reads must be at most 2 `syncTimeouts` + 6 apart, and an election must follow.
    */
   *slowLeader(): Events {
     const context = this.#context;
     const { random, servers, syncTimeouts } = context;
     const { id } = this.#leader();
+    const epoch = context.epoch();
     const rate = this.#rateOf(LARGE_BYTES, random.between(50, 200));
     context.bandwidths.limit(([from, to]) => (from === id && to <= servers.length ? rate : Infinity));
     context.write(1, LARGE_BYTES);
     const gapMax = 2 * syncTimeouts + 6;
     yield* this.#expectReads('slow-leader-is-replaced', 2 * gapMax, gapMax);
+    // Out-of-band pings let the leader serve its own clients' reads, although it commits nothing.
+    this.#require(context.epoch() > epoch, 'slow-leader-is-replaced', 'the slow leader has not been replaced');
   }
 
   /**
