@@ -243,6 +243,18 @@ describe('a raised number', () => {
     expect(await calls.after()).toBe('ab');
   });
 
+  test("is not assumed because the session's own exchange has passed one that failed", async (scene) => {
+    const { join, other, otherSession, path } = scene;
+    await acquire(otherSession, path, 3);
+    const [{ client }, calls, stop] = [join(), new Calls(path), new AbortController()];
+    calls.start(client, 3, 'H', { weight: 3, signal: stop.signal });
+    calls.start(client, 3, 'a', { data: 'too long'.repeat(500_000) });
+    calls.start(client, 3, 'bcd');
+    await settle();
+    stop.abort();
+    expect([(await calls.after()).length, await countOf(other, `${path}/permits`)]).toEqual([2, 3]);
+  });
+
   test('is not assumed because an entry ahead has got its permit', async ({ join, otherSession, path }) => {
     const held = await holdAll(otherSession, path, 2);
     const calls = new Calls(path);

@@ -219,6 +219,8 @@ export class PermitQueue {
     const { limitAt, aloneAt } = count;
     const permit = { ...this.permitOptions, data, count: weight };
     const entry = join && { ...this.#entryOptions, ...join };
+    // If the first entry's exchange fails, the next passes it without having counted the rest.
+    this.#front = undefined;
     try {
       const steps = this.#session.transaction();
       for (const { path, czxid } of entries) steps.when(path, { czxid });
