@@ -217,6 +217,15 @@ describe('a raised number', () => {
     expect(await calls.after()).toBe('abc');
   });
 
+  test('is not withdrawn from the waiting calls by a smaller one', async ({ join, path }) => {
+    const [{ client }, calls] = [join(), new Calls(path)];
+    calls.start(client, 1, 'ab');
+    await settle();
+    calls.start(client, 4, 'c');
+    calls.start(client, 1, 'd');
+    expect([await calls.after(), await calls.after('ab'), await calls.after('c')]).toEqual(['abc', 'c', 'd']);
+  });
+
   for (const [old, raised] of [
     [2, 4],
     [TWO, { default: 4 }],

@@ -27,8 +27,8 @@ export interface PermitRequest extends PermitQueueOptions {
 interface Call {
   readonly data: string | undefined;
   readonly weight: number;
-  /** Its number, or its default. */
-  readonly given: number;
+  /** How many calls came before it. */
+  readonly order: number;
   /** Makes the requests for this call a part of its trace. */
   readonly context: Context;
   readonly resolve: (permits: OwnEntry[] | undefined) => void;
@@ -89,8 +89,8 @@ class WaitingCalls {
   readonly #calls = new Set<Call>();
   /** Those of the calls that are tries. */
   readonly #tries = new Set<Call>();
-  /** The number or the default of the newest call. */
-  #given = 0;
+  /** The numbers or defaults of the calls that no later call has matched, so the largest first. */
+  readonly #numbers: { readonly order: number; readonly given: number }[] = [];
   /** Not all calls had the weight 1 and one number, so it matters which of them is the next. */
   #isMixed = false;
   /** What is left of the last join, without the entries whose exchange is in flight. */
@@ -116,11 +116,13 @@ class WaitingCalls {
 
   add({ data, weight, permits, ifAvailable }: PermitRequest, signal: AbortSignal): Promise<OwnEntry[] | undefined> {
     const { promise, resolve, reject } = Promise.withResolvers<OwnEntry[] | undefined>();
-    const given = numberOf(permits);
-    const call = { data, weight, given, context: captureContext(), resolve, reject };
-    const isChanged = this.#wake !== undefined && given !== this.#given;
+    const [given, newest] = [numberOf(permits), this.#numbers.at(-1)];
+    const order = newest === undefined ? 0 : newest.order + 1;
+    const call = { data, weight, order, context: captureContext(), resolve, reject };
+    const isChanged = newest !== undefined && given !== newest.given;
     this.#isMixed ||= isChanged || weight > 1;
-    this.#given = given;
+    this.#numbers.length = this.#numbers.findLastIndex((earlier) => earlier.given > given) + 1;
+    this.#numbers.push({ order, given });
     this.#calls.add(call);
     if (ifAvailable) this.#tries.add(call);
     const stopListening = onAbort(signal, () => {
@@ -142,7 +144,7 @@ class WaitingCalls {
 
   /** A larger number also applies to the earlier calls, which would otherwise starve. */
   #givenOf(call: Call | undefined): number {
-    return Math.max(call?.given ?? 0, this.#given);
+    return (call === undefined ? this.#numbers.at(-1) : this.#numbers.find(({ order }) => order >= call.order))!.given;
   }
 
   #limitOf(call: Call | undefined): number {
