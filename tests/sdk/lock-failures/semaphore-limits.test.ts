@@ -403,6 +403,18 @@ describe('a task that waits for a second permit', () => {
       expect(messages).toEqual(expected);
     });
   }
+
+  test('is not suspected behind one long holder while the other permits change hands', async ({ join, path }) => {
+    const { client, warnings } = join({ timeoutMs: TIMEOUT_MS });
+    const session = await client.session();
+    await acquire(session, path, 2);
+    const work = async (): Promise<void> => {
+      await using _ = await acquire(session, path, 2);
+      await sleep(0.3 * TIMEOUT_MS);
+    };
+    await Promise.all(times(12, work));
+    expect(warnings).toEqual([]);
+  });
 });
 
 describe('with slow writes', () => {

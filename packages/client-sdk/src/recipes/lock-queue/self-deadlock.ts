@@ -42,6 +42,8 @@ type IsStuck = () => Promise<boolean>;
 /** The holders and waiters of one lock in this process. */
 class LocalLock {
   readonly #holders = new Set<Holder>();
+  /** The `order` of the last holder, which may have left. */
+  #newestHolder = -1;
   #waiters: Set<Waiter> | undefined;
   readonly #path: string;
   readonly #onUnused: () => void;
@@ -54,6 +56,7 @@ class LocalLock {
   }
 
   hold(diagnostics: Diagnostics, kind: HolderKind, sessionId: bigint): () => void {
+    this.#newestHolder = this.#joined;
     return this.#join(this.#holders, { diagnostics, sessionId, order: this.#joined, kind, isReported: false });
   }
 
@@ -87,12 +90,14 @@ class LocalLock {
   #check(joined: number): void {
     const holders = [...this.#holders].filter(({ order }) => order < joined);
     const asked = new Set<IsStuck>();
+    // The holders of a busy semaphore have waiting calls too, but its permits change hands.
+    const hasProgress = this.#newestHolder >= joined;
     for (const waiter of this.#waiters ?? []) {
       const own = waiter.order < joined ? holders.filter((holder) => mayBeOwn(holder, waiter)) : [];
       if (own.every(({ isReported }) => isReported)) continue;
       const { isStuck, sessionId } = waiter;
       if (own.length >= waiter.permits) this.#report(waiter, own);
-      else if (isStuck !== undefined && !asked.has(isStuck) && own.some((holder) => holder.sessionId === sessionId)) {
+      else if (isStuck && !hasProgress && !asked.has(isStuck) && own.some((holder) => holder.sessionId === sessionId)) {
         asked.add(isStuck);
         isStuck()
           .then((stuck) => stuck && this.#report(waiter, own))
