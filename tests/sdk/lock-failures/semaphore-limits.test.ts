@@ -447,6 +447,18 @@ describe('with slow writes', () => {
     expect(Math.max(...samples)).toBeLessThanOrEqual(permits);
   });
 
+  test('a burst in many sessions at once costs few writes for the entries that they withdraw', async (scene) => {
+    const [sessions, callsEach] = [await Promise.all(times(8, () => scene.join().client.session())), 25];
+    let writes = 0;
+    const bursts = sessions.map((session) => {
+      aroundCommits(session, (commit) => commit().finally(() => (writes += 1)));
+      const owner = through(session);
+      return times(callsEach, () => withPermit(owner, scene.path, 30, () => sleep(20)));
+    });
+    await Promise.all(bursts.flat());
+    expect(writes / (sessions.length * callsEach)).toBeLessThan(2.4);
+  });
+
   test('a session withdraws its entries for spare permits that another got first', async (scene) => {
     const { join, other, otherSession, path } = scene;
     await addDead(otherSession, path, 1);

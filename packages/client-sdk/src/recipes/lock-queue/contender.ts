@@ -6,7 +6,13 @@ import type { Turn } from '../../engine/stream/connection/stream-lock-waiters.js
 import type { Session } from '../../client/api/session.js';
 import { SessionHolding, type AcquireOptions } from '../internal/ownership/holding.js';
 import { observedHolding, observedWait } from './lock-telemetry.js';
-import { releaseZnode, RECIPE_CALL_OPTIONS, sendNow, type OwnZnode } from '../internal/ownership/own-znode.js';
+import {
+  releaseZnode,
+  releaseZnodes,
+  RECIPE_CALL_OPTIONS,
+  sendNow,
+  type OwnZnode,
+} from '../internal/ownership/own-znode.js';
 import { DeletionWatch, type OnLoss, type SetListener } from '../internal/ownership/deletion-watch.js';
 import { QUEUE_PAGE_SIZE, EntriesAhead, type Ahead } from './entries-ahead.js';
 import { readFront, type Front } from './queue-front.js';
@@ -214,8 +220,7 @@ export class Contender implements OwnZnode {
   leave(): Promise<void> {
     this.#deletionWatch?.ignore();
     const { others } = this.#options;
-    if (others !== undefined)
-      return Promise.all([this, ...others].map((own) => releaseZnode(this.#session, own))).then(() => undefined);
+    if (others !== undefined) return releaseZnodes(this.#session, [this, ...others]);
     if (!this.#isFirst || !this.#hasWaited) return releaseZnode(this.#session, this);
     return this.#leaveMarked().then((hasLeft) => (hasLeft ? undefined : releaseZnode(this.#session, this)));
   }

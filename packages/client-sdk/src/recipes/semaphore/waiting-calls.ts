@@ -7,7 +7,7 @@ import { outsideTasks } from '../../engine/work/async-task-context.js';
 import { afterHandovers } from '../internal/handover.js';
 import type { SessionHolding } from '../internal/ownership/holding.js';
 import { diagnosticsOf, internalsOf } from '../internal/internals-of.js';
-import { releaseZnode, RECIPE_CALL_OPTIONS, sendNow } from '../internal/ownership/own-znode.js';
+import { releaseZnodes, RECIPE_CALL_OPTIONS, sendNow } from '../internal/ownership/own-znode.js';
 import { Contender } from '../lock-queue/contender.js';
 import { observedWait } from '../lock-queue/lock-telemetry.js';
 import { trackWait, type HolderKind } from '../lock-queue/self-deadlock.js';
@@ -175,7 +175,7 @@ class WaitingCalls {
   }
 
   #release(znodes: readonly OwnEntry[]): void {
-    if (znodes.length > 0) sendNow(this.#session, Promise.all(znodes.map((own) => releaseZnode(this.#session, own))));
+    if (znodes.length > 0) sendNow(this.#session, releaseZnodes(this.#session, znodes));
   }
 
   /**

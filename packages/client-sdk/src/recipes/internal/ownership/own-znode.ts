@@ -154,6 +154,21 @@ export async function releaseZnode(session: Session, own: OwnZnode, isRetry = fa
   }
 }
 
+/** Like `releaseZnode` for each znode, but with one write unless one is gone or that write fails. */
+export async function releaseZnodes(session: Session, znodes: readonly OwnZnode[]): Promise<void> {
+  if (znodes.length > 1) {
+    const steps = session.transaction();
+    for (const { path, czxid } of znodes) steps.when(path, { czxid });
+    for (const { path } of znodes) steps.delete(path);
+    const result = await steps
+      .otherwise()
+      .commit(RECIPE_CALL_OPTIONS)
+      .catch(() => undefined);
+    if (result?.branch === 'then') return;
+  }
+  await Promise.all(znodes.map((own) => releaseZnode(session, own)));
+}
+
 /**
  * Sends a write that nobody awaits now, not at the end of the event loop's iteration. A serverless
  * function may be frozen as soon as it has its error, and its queue entry would then block others.
