@@ -154,7 +154,7 @@ export async function releaseZnode(session: Session, own: OwnZnode, isRetry = fa
   }
 }
 
-/** Like `releaseZnode` for each znode, but with one write unless one is gone or that write fails. */
+/** Like `releaseZnode` for each znode, but in one write unless that fails or one is gone. */
 export async function releaseZnodes(session: Session, znodes: readonly OwnZnode[]): Promise<void> {
   if (znodes.length > 1) {
     const steps = session.transaction();
