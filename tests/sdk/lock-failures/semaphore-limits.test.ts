@@ -307,33 +307,42 @@ describe('a weight', () => {
     expect(await calls.after()).toBe('a');
   });
 
-  test('above a cut limit is reported, blocks nobody, and runs after a raise', async ({ join, other, path }) => {
+  test('above a cut limit is refused, and blocks nobody', async ({ join, other, path }) => {
     await other.put(path, '3');
-    const [{ client, warnings }, calls] = [join(), new Calls(path)];
+    const [{ client }, calls] = [join(), new Calls(path)];
     calls.start(client, TWO, 'a');
-    calls.start(client, TWO, 'H', { weight: 3 });
-    await settle();
-    await other.put(path, '2');
-    await settle();
-    expect(await countOf(other, `${path}/queue`)).toBe(0);
+    const heavy = withPermit(client, path, TWO, nothing, { weight: 3 });
     calls.start(client, TWO, 'b');
-    expect([await calls.after(), await calls.after('ab'), warnings]).toEqual(['ab', '', ['weight_above_limit']]);
-    await other.put(path, '3');
-    expect(await calls.after()).toBe('H');
+    expect([await stateOf(heavy), await calls.after()]).toEqual(['blocked', 'a']);
+    await other.put(path, '2');
+    await expect(heavy).rejects.toMatchObject({ code: 'BAD_ARGUMENTS', message: expect.stringMatching(/limit is 2/) });
+    expect(await calls.after()).toBe('ab');
   });
 
-  test('above the default waits for a path that does not exist yet', async ({ join, other, path }) => {
-    const waiting = acquire(await join().client.session(), path, TWO, { weight: 3 }).then(nothing);
+  test('above the default is judged by the stored limit, and waits in a pause', async ({ join, other, path }) => {
+    const session = await join().client.session();
+    const take = () => acquire(session, path, TWO, { weight: 3 }).then((held) => held.release());
+    expect(await stateOf(take())).toBe('BAD_ARGUMENTS');
+    await other.put(path, '0');
+    const waiting = take();
     expect(await stateOf(waiting)).toBe('blocked');
     await other.put(path, '3');
     expect(await stateOf(waiting)).toBe('ok');
   });
 
-  test('of a try is refused without a lighter one', async ({ join, otherSession, path }) => {
-    await acquire(otherSession, path, 3);
+  test('is not refused for a limit that was raised while its client was idle', async ({ join, other, path }) => {
     const { client } = join();
-    const tries = [4, 3, 2].map((weight) => withPermit(client, path, { default: 3 }, () => weight, { ...TRY, weight }));
-    expect(await Promise.all(tries)).toEqual([undefined, undefined, 2]);
+    await other.put(path, '1');
+    await withPermit(client, path, TWO, nothing);
+    await other.put(path, '3');
+    expect(await withPermit(client, path, TWO, () => 'ran', { weight: 3 })).toBe('ran');
+  });
+
+  test('of a try is refused without a lighter one', async ({ join, otherSession, path }) => {
+    await acquire(otherSession, path, 4);
+    const { client } = join();
+    const tries = [4, 3].map((weight) => withPermit(client, path, { default: 4 }, () => weight, { ...TRY, weight }));
+    expect(await Promise.all(tries)).toEqual([undefined, 3]);
   });
 
   test('of 100 is one call with one token and its label', async ({ join, other, path }) => {

@@ -32,8 +32,6 @@ export interface ClientLogFields {
    * - `waits_for_itself`: for `timeoutMs`, this process has run an election, a worker or an
    *   announcement twice, or waited for a lock that it holds. After a hot reload, close the old
    *   module's client.
-   * - `weight_above_limit`: a call needs more permits than a semaphore's stored limit, and waits
-   *   until that is raised.
    * - `watch_limit_reached`: held locks exceed the servers' limit on watches, so their deletion is
    *   noticed within a second instead of at once; once for each client.
    */

@@ -7,8 +7,8 @@ import { badArguments, describeValue, integerOption } from '../../base/options/v
  *
  * - A number ignores the stored value. It may change from call to call: a larger one also applies
  *   to the waiting calls, and a smaller one only to its own call.
- * - The default applies while the stored value is missing or empty. If that is not a whole number,
- *   the last valid limit stays, and the client logs `invalid_data`.
+ * - The default applies while the stored value is missing or empty. If that is not an integer, the
+ *   last valid limit stays, and the client logs `invalid_data`.
  */
 export type Permits = number | { readonly default: number };
 
@@ -28,7 +28,7 @@ export function numberOf(permits: Permits): number {
   return typeof permits === 'number' ? permits : permits.default;
 }
 
-/** A stored limit may still be raised, so only a number can be too low for a weight. */
+/** A stored limit is not known yet, so only a number can be too low for a weight here. */
 export function requireWeight(weight: unknown, permits: Permits): number {
   return integerOption('weight', weight, 1, typeof permits === 'number' ? Math.min(permits, BATCH_MAX) : BATCH_MAX, 1);
 }

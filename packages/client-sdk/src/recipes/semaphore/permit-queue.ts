@@ -185,12 +185,12 @@ export class PermitQueue {
    * Near the front, that is after any deletion. Further back, it watches only the sessions just
    * ahead, so that a release wakes a bounded number of them. If they are as many as the permits,
    * one of them must go before it is due. If they are fewer, they are due no later than it, and any
-   * live one then takes its permit. Without an entry, it waits only for another stored limit.
+   * live one then takes its permit.
    */
-  async untilChanged(own: OwnEntry | undefined, count: Count, woken: Promise<void>): Promise<void> {
-    const wanted = own === undefined ? 0 : Math.min(count.limit, WATCHED_MAX);
+  async untilChanged(own: OwnEntry, count: Count, woken: Promise<void>): Promise<void> {
+    const wanted = Math.min(count.limit, WATCHED_MAX);
     const isListed = wanted === 0 || count.ahead.length < count.limit;
-    const nearest = isListed ? onePerJoin(count.ahead) : await this.#nearest(own!, wanted, count.zxid);
+    const nearest = isListed ? onePerJoin(count.ahead) : await this.#nearest(own, wanted, count.zxid);
     const queue = this.#entryOptions.parentPath;
     const from = { ...IGNORED_BY_HANDOVERS, from: count.zxid };
     const options = { ...from, types: ['deleted'] } as const;

@@ -1,6 +1,7 @@
 import type { Stat } from '../../base/api/results.js';
 import { makeError } from '../../base/api/zkl-error.js';
 import { IGNORED_BY_HANDOVERS } from '../../base/call-markers/ignored-by-handovers.js';
+import { describeValue } from '../../base/options/validate.js';
 import type { Session } from '../../client/api/session.js';
 import { decodeText } from '../../engine/codec/znode-data.js';
 import { diagnosticsOf, internalsOf } from '../internal/internals-of.js';
@@ -60,8 +61,8 @@ export class StoredLimit {
     if (valid !== undefined) return this.#remember({ ...valid, zxid, stat });
     const path = this.#path;
     const last = await this.#lastValidBefore(stat);
-    const message = `The limit that is stored at ${path} is not a whole number`;
-    const hint = `Store a number, as with \`zkl put ${path} 20\`, or an empty value for the default`;
+    const message = `The limit that is stored at ${path} is invalid: ${describeValue(decodeText(data))}`;
+    const hint = `Store only digits, as with \`zkl put ${path} 20\`, or an empty value for the default`;
     if (last === undefined) throw makeError({ code: 'INVALID_VALUE', message, outcome: 'rejected', path, hint });
     this.#remember({ value: last.value, zxid, stat });
     const what = `${message}, so it stays at ${last.value ?? 'the default'}. ${hint}`;

@@ -1,4 +1,5 @@
 import { formatSemaphoreNote } from '@zkl/wire/internal';
+import { badArguments } from '../../base/options/validate.js';
 import { captureContext, type Context } from '../../base/runtime/async-context.js';
 import { backgroundTimeout } from '../../base/runtime/keep-process-alive.js';
 import { onAbort } from '../../base/signals/on-abort.js';
@@ -6,7 +7,7 @@ import type { Session } from '../../client/api/session.js';
 import { outsideTasks } from '../../engine/work/async-task-context.js';
 import { afterHandovers } from '../internal/handover.js';
 import type { SessionHolding } from '../internal/ownership/holding.js';
-import { diagnosticsOf, internalsOf } from '../internal/internals-of.js';
+import { internalsOf } from '../internal/internals-of.js';
 import { releaseZnodes, RECIPE_CALL_OPTIONS, sendNow } from '../internal/ownership/own-znode.js';
 import { Contender } from '../lock-queue/contender.js';
 import { observedWait } from '../lock-queue/lock-telemetry.js';
@@ -102,8 +103,6 @@ class WaitingCalls {
   /** The data of the first entry. */
   #note = '';
   #noteTimer: ReturnType<typeof setTimeout> | undefined;
-  /** The limit that was last reported as too low for a call. */
-  #reportedLimit: number | undefined;
   /** Ends the wait of the current step. Undefined before the first step. */
   #wake: (() => void) | undefined;
 
@@ -151,14 +150,13 @@ class WaitingCalls {
     return this.queue.stored?.value ?? this.#givenOf(call);
   }
 
-  /** A call above a stored limit waits for a raise, and blocks nobody. A pause changes no order. */
-  #fits(call: Call): boolean {
-    return call.weight <= (this.#limitOf(call) || Infinity);
+  /** Whether a call needs more permits than a stored limit has. It may wait in a pause. */
+  #isTooHeavy(call: Call): boolean {
+    return call.weight > (this.#limitOf(call) || Infinity);
   }
 
   #next(): Call | undefined {
-    for (const call of this.#calls) if (this.#fits(call)) return call;
-    return undefined;
+    return this.#calls.values().next().value;
   }
 
   /** The last call takes the entries with it, before its caller can continue. */
@@ -199,10 +197,10 @@ class WaitingCalls {
     const { queue } = this;
     const woken = Promise.withResolvers<void>();
     this.#wake = woken.resolve;
-    const [entries, tries, call] = [[...this.#entries], [...this.#tries], this.#next()];
+    const [entries, tries, call] = [[...this.#entries], [...this.#tries], this.#next()!];
     const [own] = entries;
-    if (call !== undefined && entries.length < call.weight && tries.length < this.#calls.size)
-      return await this.#join(call);
+    if (this.#isTooHeavy(call)) return await this.#checkWeights();
+    if (entries.length < call.weight && tries.length < this.#calls.size) return await this.#join(call);
     const given = this.#givenOf(call);
     const first = own !== undefined && this.#isJoinNew ? queue.firstCount(entries, given) : undefined;
     this.#isJoinNew = false;
@@ -214,19 +212,26 @@ class WaitingCalls {
       : afterHandovers(this.#session, queue.permitOptions.parentPath, () => queue.count(entries, given)));
     if (this.#entries[0] !== own || this.#calls.size === 0) return;
     if (count === undefined) return this.#leave();
-    this.#reportOverweight();
     if (this.#isDue(count)) return await this.#exchange(count);
-    const next = this.#next();
-    if (next !== undefined && this.#limitOf(next) !== count.limit) return;
-    if (next !== undefined && next.weight <= count.due) return await this.#join(next);
+    const next = this.#next()!;
+    if (this.#limitOf(next) !== count.limit || this.#isTooHeavy(next)) return;
+    if (next.weight <= count.due) return await this.#join(next);
     // A try may pass one that is refused, but no call that waits.
-    const isBlocked = next === undefined || !this.#tries.has(next);
+    const isBlocked = !this.#tries.has(next);
     for (const each of tries) if (isBlocked || each.weight > count.due) this.#remove(each).resolve(undefined);
-    if (this.#calls.size === 0 || this.#next() !== next || entries.length < (next?.weight ?? 0)) return;
-    this.#weight = next === undefined ? 0 : Math.max(this.#weight, next.weight);
+    if (this.#next() !== next || entries.length < next.weight) return;
+    this.#weight = Math.max(this.#weight, next.weight);
     this.#release(this.#entries.splice(this.#weight));
     this.#noteLater();
-    await queue.untilChanged(this.#entries[0], count, woken.promise);
+    await queue.untilChanged(this.#entries[0]!, count, woken.promise);
+  }
+
+  /** Only a linearizable read that began after a call may refuse it: the limit may have risen. */
+  async #checkWeights(): Promise<void> {
+    const calls = [...this.#calls];
+    await this.queue.count([], this.#givenOf(undefined));
+    this.#isJoinNew = false;
+    for (const call of calls) this.#refuseIfTooHeavy(call);
   }
 
   #isDue({ due }: Count): boolean {
@@ -283,7 +288,6 @@ class WaitingCalls {
     let extras = count.aloneAt === undefined ? 0 : Math.min(spare, BATCH_MAX - entries.length);
     let [following, wanted] = [undefined as Call | undefined, 0];
     for (const call of this.#calls) {
-      if (!this.#fits(call)) continue;
       const { weight } = call;
       // Extras must precede the exchanges, so they go to the oldest calls, whose weight they need.
       if (weight !== next.weight) extras = 0;
@@ -321,15 +325,13 @@ class WaitingCalls {
     this.#remove(next).resolve(permits);
   }
 
-  #reportOverweight(): void {
-    const [oldest] = this.#calls;
-    const [path, limit] = [this.#path, this.#limitOf(oldest)];
-    if (this.#fits(oldest!) || this.#tries.has(oldest!) || limit === this.#reportedLimit) return;
-    this.#reportedLimit = limit;
-    diagnosticsOf(this.#session).report(
-      { event: 'weight_above_limit', path },
-      `A call needs ${oldest!.weight} permits of ${path}, which has only ${limit}. It waits until the limit is raised`,
-    );
+  /** If it waited for a raise, it would block those behind it, and keep any permits that it holds. */
+  #refuseIfTooHeavy(call: Call): void {
+    if (!this.#isTooHeavy(call)) return;
+    const path = this.#path;
+    const message = `A call needs ${call.weight} permits of ${path}, whose limit is ${this.#limitOf(call)}`;
+    const hint = `Raise the limit, as with \`zkl put ${path} ${call.weight}\`, or pass a smaller weight`;
+    this.#remove(call).reject(badArguments(message, hint, path));
   }
 
   #noteOf(next: Call | undefined, calls: number): string {
