@@ -29,6 +29,7 @@ function setUp(status: Status): {
   view: ClusterView;
   sent: Sent[];
   heard: string[];
+  barriers: (() => void)[];
   touch: (counter: number, batchDelayMs?: number) => () => void;
 } {
   const view = new ClusterView();
@@ -36,8 +37,10 @@ function setUp(status: Status): {
   const sent: Sent[] = [];
   const note = (to: number | 'local', touches: readonly SessionTouch[], reply: (reply: TouchReply) => void): void =>
     void sent.push({ to, counters: touches.map(({ session }) => session.counter), reply });
+  const barriers: (() => void)[] = [];
   const toucher = new SessionToucher({
     view,
+    readBarrier: (done) => void barriers.push(done),
     send: note,
     local: (touches, reply: (answer: TouchResponse) => void) =>
       note('local', touches, reply as (reply: TouchReply) => void),
@@ -48,7 +51,7 @@ function setUp(status: Status): {
     toucher.touch({ session: { epoch: 1, counter }, attachment: 1 }, batchDelayMs, (outcome) =>
       heard.push(`${counter} ${outcome}`),
     );
-  return { toucher, view, sent, heard, touch };
+  return { toucher, view, sent, heard, barriers, touch };
 }
 
 describe('the collector of touches', () => {
@@ -67,6 +70,19 @@ describe('the collector of touches', () => {
     expect(heard).toEqual(['1 alive', '2 moved', '3 alive']);
     await until(() => sent.length === 2);
     expect(sent[1]!.counters).toEqual([4]);
+  });
+
+  it('reports the end of a session only after a read barrier, which delays no other session', async () => {
+    const { sent, heard, barriers, touch } = setUp(FOLLOWING);
+    const [cancel] = [1, 2, 3].map((counter) => touch(counter));
+    await until(() => sent.length === 1);
+    sent[0]!.reply({ kind: 'noted', refused: [0, 1].map((index) => ({ index, why: 'expired' })) });
+    await new Promise(setImmediate);
+    cancel!();
+    barriers[0]!();
+    expect(heard).toEqual(['3 alive']);
+    await new Promise(setImmediate);
+    expect(heard).toEqual(['3 alive', '2 expired']);
   });
 
   it('sends another batch if the answer is late, and resends both to the next leader', async () => {
@@ -105,7 +121,7 @@ describe('the collector of touches', () => {
   });
 
   it('says nothing on the word of a leader who leads no more, and asks the next', async () => {
-    const { view, sent, heard, touch } = setUp(FOLLOWING);
+    const { view, sent, heard, barriers, touch } = setUp(FOLLOWING);
     touch(1);
     await until(() => sent.length === 1);
     view.update(LOOKING);
@@ -117,6 +133,8 @@ describe('the collector of touches', () => {
     sent[1]!.reply({ kind: 'notLeader' });
     await until(() => sent.length === 3);
     sent[2]!.reply({ kind: 'noted', refused: [{ index: 0, why: 'expired' }] });
+    barriers[0]!();
+    await new Promise(setImmediate);
     expect(heard).toEqual(['1 expired']);
   });
 

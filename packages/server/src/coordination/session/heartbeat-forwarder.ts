@@ -17,6 +17,7 @@ export interface SessionToucherDependencies {
   readonly send: (to: ServerId, touches: readonly SessionTouch[], done: (reply: TouchReply) => void) => void;
   /** Handles a batch of heartbeats in this process, when this server is the leader. */
   readonly local: (touches: readonly SessionTouch[], reply: (answer: TouchResponse) => void) => void;
+  readonly readBarrier: (done: () => void) => void;
   /** Maximum number of heartbeats in one batch. Default: as many as fit in a peer message. */
   readonly batchMax?: number | undefined;
 }
@@ -157,14 +158,28 @@ export class SessionToucher {
     this.#inFlight.delete(batch);
     if (this.#inFlight.size === 0) this.#stopListening();
     const refused = new Map(reply.refused.map(({ index, why }) => [index, why]));
+    const expired: Waiting[] = [];
     batch.forEach((waiting, index) => {
       const outcome = refused.get(index) ?? 'alive';
       if (outcome === 'retry') {
         this.#waiting.push(waiting);
         this.#schedule(RETRY_MS);
-      } else if (!waiting.cancelled) waiting.done(outcome);
+      } else if (outcome === 'expired') expired.push(waiting);
+      else if (!waiting.cancelled) waiting.done(outcome);
     });
+    if (expired.length > 0) this.#reportExpired(expired);
     if (this.#overdue || this.#waiting.length >= this.#batchMax) this.#schedule(0);
+  }
+
+  /**
+   * This outcome ends the session's stream, and may have overtaken the results of its last writes.
+   * They arrive before a read barrier passes, and the stream sends them within that iteration.
+   */
+  #reportExpired(expired: readonly Waiting[]): void {
+    const report = (): void => {
+      for (const waiting of expired) if (!this.#stopped && !waiting.cancelled) waiting.done('expired');
+    };
+    this.#dependencies.readBarrier(() => void setImmediate(report));
   }
 
   #retry(delayMs: number): void {
