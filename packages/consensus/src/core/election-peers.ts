@@ -14,8 +14,8 @@ export class ElectionPeers {
   readonly #silentFrom = new Map<ServerId, number>();
   /** Until this tick, a peer whose disk is as slow as this one may be finishing its writes. */
   readonly #awaitsDisksUntil: number;
-  /** If the others have elected nobody by this tick, they need the reconnected peers after all. */
-  readonly #includesAllFrom: number;
+  /** If the others have elected nobody by this tick, they may need a peer that reconnected once. */
+  readonly #patientUntil: number;
 
   /**
    * @param silent - A peer that is connected, but already known to be silent.
@@ -24,7 +24,7 @@ export class ElectionPeers {
   constructor(ctx: CoreContext, silent: ServerId | undefined, deferTicks: number) {
     this.#ctx = ctx;
     this.#awaitsDisksUntil = ctx.now + PENDING_SYNCS_MAX * ctx.disk.syncTicks;
-    this.#includesAllFrom = ctx.now + deferTicks + 2 * ctx.ticks.election;
+    this.#patientUntil = ctx.now + deferTicks + 2 * ctx.ticks.election;
     for (const peer of ctx.reachable) if (peer !== silent) this.#ask(peer);
   }
 
@@ -59,14 +59,19 @@ export class ElectionPeers {
    * @param takesPart - Whether a peer is looking, and its vote for this server would count.
    */
   included(takesPart: (peer: ServerId) => boolean): ReadonlySet<ServerId> {
-    const { id, now, ticks, lostAt, quorums, standing, currentEpoch } = this.#ctx;
+    const { id, now, quorums, standing, currentEpoch } = this.#ctx;
     const heard = new Set(this.#silentFrom.keys().filter((peer) => now < this.#silentFrom.get(peer)!));
     // Only a quorum of voters with a history has every commit. Empty servers must hear everybody.
-    if (standing !== 'voter' || currentEpoch === 0 || now >= this.#includesAllFrom) return heard;
-    // That is long enough for a server with a slow disk to stand and win.
-    const steadySince = now - ticks.sync - 2 * ticks.election;
-    const steady = new Set(heard.values().filter((peer) => (lostAt.get(peer) ?? -Infinity) <= steadySince));
+    if (standing !== 'voter' || currentEpoch === 0) return heard;
+    const steady = new Set(heard.values().filter((peer) => this.#isSteady(peer)));
     const canVote = (peer: ServerId): boolean => steady.has(peer) && (now < this.#awaitsDisksUntil || takesPart(peer));
     return quorums.isQuorum((peer) => peer === id || canVote(peer)) ? steady : heard;
+  }
+
+  #isSteady(peer: ServerId): boolean {
+    const { now, ticks, lostAt, lostAgain } = this.#ctx;
+    if (now >= this.#patientUntil && !lostAgain.has(peer)) return true;
+    // That is long enough for a server with a slow disk to stand and win.
+    return now - (lostAt.get(peer) ?? -Infinity) >= ticks.sync + 2 * ticks.election;
   }
 }

@@ -238,8 +238,12 @@ describe('rule 3: a server', () => {
     expect(election.vote.leader).toBe(5);
   });
 
-  it('includes a reconnected peer if the others have elected nobody in two election timeouts', () => {
+  it.each([
+    ['includes a reconnected peer if the others have elected nobody in two election timeouts', false, 5],
+    ['keeps leaving out a peer that has disconnected again since it last served', true, 2],
+  ])('%s', (_name, isLostAgain, leader) => {
     const { ctx, election, receive, tick } = lookAmong([1, 3, 5], [5]);
+    if (isLostAgain) ctx.onPeerLost(5);
     const receiveAll = () => {
       for (const peer of [1, 3]) receive(peer, SHORTER);
       receive(5, of(5, 4, 4, 12));
@@ -247,7 +251,7 @@ describe('rule 3: a server', () => {
     tick(2 * ctx.ticks.election - 1, receiveAll);
     expect(election.vote.leader).toBe(2);
     tick(1, receiveAll);
-    expect(election.vote.leader).toBe(5);
+    expect(election.vote.leader).toBe(leader);
   });
 });
 
