@@ -24,3 +24,12 @@ it('a follower leaves a slow leader whose commits are only a few votes of a look
   const { failures } = await runMany(CORE_LEVEL, { from: 1_008_863_172, seeds: 1, liveness: true });
   expect(failures.map(({ failure }) => failure?.message)).toEqual([]);
 });
+
+it.each([
+  ['a server that crashes at each write does not keep winning among slow disks', 915_001_749],
+  ['a leader with a full disk and flapping links does not stay among slow disks', 925_008_005],
+  ['a leader with a full disk that pauses does not stay among slow disks', 925_019_718],
+])('%s', async (_name, from) => {
+  const { failures } = await runMany(CORE_LEVEL, { from, seeds: 1, liveness: true });
+  expect(failures.map(({ failure }) => failure?.message)).toEqual([]);
+});

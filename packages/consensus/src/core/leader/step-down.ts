@@ -20,17 +20,26 @@ const QUICK_ACK_TIMEOUTS = 1 / 4;
 const STALE_ACK_TIMEOUTS = 2;
 /** If all links are slow, each server tries only once in this many synchronization timeouts. */
 const SLOW_LINKS_RETRY_TIMEOUTS = 300;
+/** A follower that is lost this often may just have been restarted. */
+const LOST_FOLLOWERS_MAX = 2;
 /** A larger limit for blocks does not make a link slow. */
 const APPEND_BYTES_MAX = 1 << 20;
 
 /**
  * Whether a leader should step down although the others commit without its failed disk. If they are
- * slow, it stays until it holds as many unwritten blocks as a follower may.
+ * slow, it stays until it holds as many unwritten blocks as a follower may, or until it proves
+ * unreliable: each follower that it loses then stops the writes for several of their syncs.
  */
 export function shouldStepDown(ctx: CoreContext): boolean {
   if (!ctx.disk.isFailed) return false;
   if (ctx.disk.unwrittenBytes >= ctx.options.inflightBytes) return true;
+  if (ctx.lostNeededFollowers > LOST_FOLLOWERS_MAX) return true;
   return isQuorumOf(ctx, (learner) => learner.counts && isQuick(ctx, learner));
+}
+
+/** Counts a follower that a leader has removed, if nothing can be committed without it. */
+export function onFollowerLost(ctx: CoreContext, lost: LearnerProgress): void {
+  if (ctx.disk.isFailed && lost.counts && !isQuorumOf(ctx, ({ counts }) => counts)) ctx.lostNeededFollowers++;
 }
 
 /**
