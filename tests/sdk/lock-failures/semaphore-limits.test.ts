@@ -315,7 +315,8 @@ describe('a weight', () => {
     calls.start(client, TWO, 'b');
     expect([await stateOf(heavy), await calls.after()]).toEqual(['blocked', 'a']);
     await other.put(path, '2');
-    await expect(heavy).rejects.toMatchObject({ code: 'BAD_ARGUMENTS', message: expect.stringMatching(/limit is 2/) });
+    await expect(heavy).rejects.toThrow(/limit is 2/);
+    expect(await stateOf(heavy)).toBe('BAD_ARGUMENTS');
     expect(await calls.after()).toBe('ab');
   });
 

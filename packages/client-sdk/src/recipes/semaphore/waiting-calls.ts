@@ -325,7 +325,7 @@ class WaitingCalls {
     this.#remove(next).resolve(permits);
   }
 
-  /** If it waited for a raise, it would block those behind it, and keep any permits that it holds. */
+  /** If it waited for a raise, it would block those behind it, and keep its outer permits. */
   #refuseIfTooHeavy(call: Call): void {
     if (!this.#isTooHeavy(call)) return;
     const path = this.#path;
