@@ -182,7 +182,7 @@ it.each(Object.entries(RECIPES))(
 
 it("a semaphore's stored limit can be reserved for operators", { tags: 'slow' }, async () => {
   const path = '/team/limit';
-  await cluster.ops.put(path, '1');
+  await cluster.ops.put(path, '2');
   await cluster.setRights({ paths: [`${path}/queue`, `${path}/permits`], readOnly: [path] });
   await using client = cluster.client('frames');
   await using session = await client.session();

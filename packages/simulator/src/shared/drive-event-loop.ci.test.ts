@@ -34,7 +34,8 @@ describe('a simulation that is stepped manually', () => {
   it('simulated consensus nodes elect a new leader and converge after the test stops the leader', async () => {
     const cluster = prepareSeed(NODE_LEVEL, 1, { members: false, override: { ...QUIET, lateServers: 0 } });
     const events = cluster.events();
-    expect(await runEvents(events, () => leaderOf(cluster) === undefined)).toBe(true);
+    // Until the cluster has a history, the others wait for a stopped server, which wins again.
+    expect(await runEvents(events, () => !cluster.servers.every(({ run }) => run?.node.status.serving))).toBe(true);
     const first = cluster.servers.find(({ isLeading }) => isLeading)!;
     first.stop();
     expect(await runEvents(events, () => first.isRunning)).toBe(true);
