@@ -35,6 +35,7 @@ export type * from './base/api/transaction.js';
 export type { Mirror, MirrorChange, MirrorNode, MirrorOptions } from './base/api/mirror.js';
 export type * from './base/api/watch.js';
 export type { MultiReadAnswer, MultiReadItem, MultiReadResult } from './base/api/multi-read.js';
+export type { CloseOptions } from './base/options/close-options.js';
 export type { Calls } from './client/api/calls.js';
 export type { Client, ClientState, ClusterApi, RegisterApi } from './client/api/client.js';
 export type * from './base/api/cluster-results.js';

@@ -22,4 +22,5 @@ export { continueInBackground, derivedSignal, hasEnded, withSignal, Work } from 
 export { outsideTasks } from './engine/work/async-task-context.js';
 export { jobSettingsOf } from './recipes/schedule/job-settings.js';
 export { acquireOrUndo } from './recipes/internal/acquire-or-undo.js';
+export { graceMsOf } from './base/options/close-options.js';
 export { checkArguments, checkSetupArguments, setupProblem } from './base/options/call-arguments.js';

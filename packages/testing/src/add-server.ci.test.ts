@@ -1,4 +1,4 @@
-import type { Client } from '@zkl/client-sdk';
+import { withLock, type Client } from '@zkl/client-sdk';
 import { expect, test, vi } from 'vitest';
 import { startTestCluster } from './index.js';
 
@@ -26,6 +26,31 @@ test.each([false, true])('idle clients follow the cluster to a new server, with 
   expect(await cluster.leader()).toBe(added);
   await session.set('/mine', 'y');
   expect((await plain.cluster.members()).members).toMatchObject([{ serverId: 2, role: 'voter' }]);
+});
+
+test('a client in its grace period follows the cluster to a new server', async () => {
+  const timeoutMs = 60_000;
+  await using cluster = await startTestCluster({ servers: 1, timeoutMs });
+  // Without a stream, only the poll of the members tells the client of a new server.
+  const client = cluster.client({ timeoutMs, stream: false, sessionTimeoutMs: 120_000 });
+  const [started, replaced] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const running = withLock(client, '/lock', async ({ signal }) => {
+    started.resolve();
+    await replaced.promise;
+    await client.create('/result', null, { signal });
+  });
+  await started.promise;
+  const closed = client.close({ graceMs: 600_000 });
+
+  await cluster.addServer();
+  await vi.waitFor(() => expect(addressCountOf(client)).toBe(2), { timeout: 20_000 });
+  const operator = cluster.client({ timeoutMs });
+  await vi.waitFor(() => operator.cluster.removeMembers([1]), { timeout: timeoutMs });
+  await cluster.server(1).stop();
+  replaced.resolve();
+
+  await Promise.all([running, closed]);
+  expect(await operator.exists('/result')).toBeDefined();
 });
 
 test('the first server of a grown cluster restarts, and can no longer bootstrap', async () => {

@@ -143,6 +143,8 @@ const UNCHECKED: [owner: string, names: string][] = [
   // A refusal would leave a server running, or a lock held.
   ['server.ZklServer', 'stop'],
   ['redlock.Redlock', 'release'],
+  // As a listener, it receives any value. The tests of the grace period check what it refuses.
+  ['client', 'close'],
   // These have no options, or only compute a value.
   ['client', 'node onState onHistory'],
   ['transaction', 'check checkAbsent advanceSequence get exists'],

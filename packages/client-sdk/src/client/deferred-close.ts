@@ -63,7 +63,7 @@ export class DeferredClose {
   get #mayClose(): boolean {
     const { clusterUuids, options } = this.#caller.clusterAccess;
     const isUnused = this.#isAllowed && this.#retainers === 0;
-    return isUnused && clusterUuids.changes === this.#changes && !options.drain.closing.aborted;
+    return isUnused && clusterUuids.changes === this.#changes && !options.drain.graceOver.aborted;
   }
 
   #advance(): void {
@@ -75,7 +75,7 @@ export class DeferredClose {
       this.#advance();
     };
     const timer = backgroundTimeout(() => void run(), backoffMs(++this.#attempts));
-    const stopListening = onAbort(this.#caller.clusterAccess.options.drain.closing, () => clearTimeout(timer));
+    const stopListening = onAbort(this.#caller.clusterAccess.options.drain.graceOver, () => clearTimeout(timer));
   }
 
   async #attempt(): Promise<'retry' | 'done'> {
@@ -85,9 +85,9 @@ export class DeferredClose {
     // Writes get as long as the session would have lasted.
     const withinMs = this.#sessionTimeoutMs;
     await new Handover(this.#caller, withinMs).untilWritten(undefined, { withinMs });
-    const { closing } = this.#caller.clusterAccess.options.drain;
+    const { graceOver } = this.#caller.clusterAccess.options.drain;
     // The session would expire anyway, so an exclusion that fails changes nothing.
-    await this.#caller.excludeAbandonedWrites(closing, this.#sessionTimeoutMs, () => undefined);
+    await this.#caller.excludeAbandonedWrites(graceOver, this.#sessionTimeoutMs, () => undefined);
     if (!this.#mayClose) return 'retry';
     try {
       await this.#send();

@@ -1,3 +1,4 @@
+import type { CloseOptions } from '../base/options/close-options.js';
 import type { ResolvedOptions } from '../engine/shared/resolve-options.js';
 import { STREAMING } from '../engine/stream/connection/node-streaming-parts.js';
 import { HAS_ASYNC_CONTEXT } from '../engine/work/async-task-context.js';
@@ -20,9 +21,9 @@ export class NodeClient extends ZklClient {
     pollMembersWhileIdle(this.caller);
   }
 
-  override close(): Promise<void> {
+  override close(options?: CloseOptions, extra?: unknown): Promise<void> {
     this.#disarm ??= this.#exitGuard.arm(() => this.#onExit());
-    return super.close();
+    return super.close(options, extra);
   }
 
   protected override async release(): Promise<void> {

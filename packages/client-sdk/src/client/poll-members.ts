@@ -18,10 +18,10 @@ const QUIET_MS_MAX = 64_000;
 export function pollMembersWhileIdle(caller: Caller): void {
   const { options, router } = caller.clusterAccess;
   if (!options.discover) return;
-  const { closing } = options.drain;
+  const { graceOver } = options.drain;
   let quietMs = QUIET_MS;
   let timer = backgroundTimeout(() => void check(), quietMs);
-  onAbort(closing, () => clearTimeout(timer));
+  onAbort(graceOver, () => clearTimeout(timer));
 
   async function check(): Promise<void> {
     const leftMs = Math.max(...router.endpoints.map(answeredAtMs)) + quietMs - performance.now();
@@ -30,7 +30,7 @@ export function pollMembersWhileIdle(caller: Caller): void {
       const cluster = await pollMembers(caller.clusterAccess);
       quietMs = cluster === 'available' ? QUIET_MS : Math.min(2 * quietMs, QUIET_MS_MAX);
     }
-    if (!closing.aborted) timer = backgroundTimeout(() => void check(), leftMs > 0 ? Math.ceil(leftMs) : quietMs);
+    if (!graceOver.aborted) timer = backgroundTimeout(() => void check(), leftMs > 0 ? Math.ceil(leftMs) : quietMs);
   }
 }
 
@@ -49,7 +49,7 @@ export async function pollMembers({ options, router, clusterUuids }: ClusterAcce
     // An earlier response may have removed the endpoint, and a request would reopen its connection.
     if (!router.endpoints.includes(endpoint) || endpoint.isAvoided) continue;
     const result = await clusterUuids.ask(endpoint);
-    if (options.drain.closing.aborted) break;
+    if (options.drain.graceOver.aborted) break;
     if (result.kind === 'refused' && result.detail !== undefined) {
       const { code } = result.detail;
       options.tokens?.onRefused(code);

@@ -16,6 +16,8 @@ import { openSession } from './session/open-session.js';
 import type { Session, SessionOptions } from './api/session.js';
 import type { ZklSession } from './session/zkl-session.js';
 import { checkArguments, checkCallOptions, copyOptions } from '../base/options/call-arguments.js';
+import { graceMsOf, type CloseOptions } from '../base/options/close-options.js';
+import { promiseTry } from '../base/promises/promise-try.js';
 import { Caller } from '../engine/caller.js';
 import type { Client, ClientState, ClusterApi, RegisterApi } from './api/client.js';
 import type { ConnectOptions } from '../base/api/call-options.js';
@@ -121,10 +123,14 @@ export class ZklClient extends ZklCalls implements Client {
     return server;
   }
 
-  close(): Promise<void> {
+  close(options?: CloseOptions, extra?: unknown): Promise<void> {
+    return promiseTry(() => this.#close(graceMsOf(options, extra)));
+  }
+
+  #close(graceMs: number | undefined): Promise<void> {
     this.#presence.close();
     this.#asker?.end(undefined, true);
-    return this[INTERNALS].drain.close({ release: () => this.release(), onOverdue: () => this.#onOverdue() });
+    return this[INTERNALS].drain.close({ release: () => this.release(), onOverdue: () => this.#onOverdue() }, graceMs);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -208,7 +208,7 @@ async function* terms(
     try {
       while (!session.signal.aborted) {
         const term = await untilLeading('leaderTerms', session, path, data, { signal: stop });
-        const work = new Work(drainOf(session), { name: `The term of ${path}`, path }, term);
+        const work = new Work(drainOf(session), { name: `The term of ${path}`, path, isOpenEnded: true }, term);
         const release = (): Promise<void> => term.release();
         const finishBody = startBody(work);
         if (finishBody === undefined) term.asHandle(path);

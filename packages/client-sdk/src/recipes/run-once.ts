@@ -147,7 +147,7 @@ async function takeTurn(
     return undefined;
   }
   const entry = await untilFirst(session, queueOptions, { signal });
-  const held = entry.hold(drainOf(session).workSignal(true));
+  const held = entry.hold(drainOf(session).workSignal('job'));
   await refreshFor(held, session, signal);
   let isDue = false;
   try {

@@ -3,6 +3,8 @@ import type { Client } from '../client/api/client.js';
 import { internalsOf, untilClosing } from './internal/internals-of.js';
 import { reportJob } from './schedule/runner/job-telemetry.js';
 import { reserveJob } from './schedule/runner/duplicate-jobs.js';
+import type { CloseOptions } from '../base/options/close-options.js';
+import { jobStopOf } from './schedule/runner/job-stop.js';
 import { Runner } from './schedule/runner/runner.js';
 import { jobSettingsOf, type ScheduledRun, type ScheduleOptions } from './schedule/job-settings.js';
 
@@ -23,6 +25,11 @@ export interface ScheduledJob extends AsyncDisposable {
    * rejection.
    */
   readonly ready: Promise<void>;
+  /**
+   * Like `close()`, but gives a running function `graceMs` to finish. Only the first call sets that
+   * time, and closing the client can shorten it.
+   */
+  close(options: CloseOptions | undefined): Promise<void>;
   /** Stops this instance as a shutdown does, and resolves when its function has finished. */
   close(): Promise<void>;
 }
@@ -69,9 +76,9 @@ export function schedule(
   const closing = new AbortController();
   reserveJob(client, settings, closing.signal);
   const runner = new Runner(client, reportJob(client, settings), untilClosing(client, closing.signal));
-  const close = (): Promise<void> => {
-    closing.abort();
-    return runner.untilStopped();
+  const close = async (given?: CloseOptions, extra?: unknown): Promise<void> => {
+    closing.abort(jobStopOf(given, extra));
+    await runner.untilStopped();
   };
   return { ready: runner.ready, close, [Symbol.asyncDispose]: close };
 }

@@ -17,8 +17,8 @@ import { ScheduledProcess, type Scheduler } from './scheduler.js';
 import { checkSetupArguments } from '../setup-arguments.js';
 
 type Run = { readonly scheduler: Scheduler; readonly injector: FaultInjector; readonly cluster: TestCluster };
+type ProcessOptions = { readonly restartOnCrash: boolean; readonly killAfterMs: number };
 
-const SHUTDOWN_GRACE_MS = 10_000;
 const IDLE_CHECK_MS = 100;
 const RESTART_MS = 1_000;
 
@@ -31,10 +31,10 @@ export class Application implements Target {
   deploy!: () => Promise<void>;
   readonly #run: Run;
   readonly #main: (p: SimulatedProcess) => unknown;
-  readonly #restartsOnCrash: boolean;
+  readonly #options: ProcessOptions;
 
-  constructor(run: Run, name: string, main: (p: SimulatedProcess) => unknown, restartsOnCrash: boolean) {
-    [this.#run, this.name, this.#main, this.#restartsOnCrash] = [run, name, main, restartsOnCrash];
+  constructor(run: Run, name: string, main: (p: SimulatedProcess) => unknown, options: ProcessOptions) {
+    [this.#run, this.name, this.#main, this.#options] = [run, name, main, options];
     this.#start();
   }
 
@@ -108,13 +108,13 @@ export class Application implements Target {
       };
       // If `main` only started timers, it cannot show when their work is finished.
       const ends = hasHandler ? [untilIdle()] : hasReturned ? [] : [done];
-      await Promise.race([world.sleep(SHUTDOWN_GRACE_MS), ...ends]);
+      await Promise.race([world.sleep(this.#options.killAfterMs), ...ends]);
       await (process.isAlive ? this.kill(RESTART_MS) : world.sleep(RESTART_MS));
     };
   }
 
   #onExit(cause: unknown, isStopping: boolean): void {
-    const isExpected = this.#restartsOnCrash || isStopping || (cause instanceof ProcessExit && cause.isSuccess);
+    const isExpected = this.#options.restartOnCrash || isStopping || (cause instanceof ProcessExit && cause.isSuccess);
     if (isAssertion(cause) || !isExpected)
       return this.#run.scheduler.fail(new Error(`${this.name} crashed: ${String(cause)}`, { cause }));
     this.process.log('exits:', cause instanceof ProcessExit ? cause.message : String(cause));

@@ -71,13 +71,14 @@ export interface Simulation {
   /**
    * Starts a process, which lives until it exits or a fault ends it, and then starts again. An
    * uncaught error or an exit code other than 0 fails the run, unless `restartOnCrash` is set.
+   * A deploy kills it `killAfterMs` after the SIGTERM. Default: 10,000.
    *
    * @param main - A function, or an entry file as for {@link SimulatedProcess.run}.
    */
   process(
     name: string,
     main: ((p: SimulatedProcess) => unknown) | string | URL,
-    options?: { readonly restartOnCrash?: boolean },
+    options?: { readonly restartOnCrash?: boolean; readonly killAfterMs?: number },
   ): void;
   /**
    * Injects random faults for this long, by default of all kinds. Resolves when the last one is
@@ -98,7 +99,7 @@ export type Scenario = (sim: Simulation) => Promise<void>;
 export interface SimulatedProcess {
   /** The name that was given to {@link Simulation.process}. */
   readonly name: string;
-  /** Aborted by a deploy, like SIGTERM. The process ends when `main` does, or after 10 s. */
+  /** Aborted by a deploy, like SIGTERM. The process ends when `main` does, or after `killAfterMs`. */
   readonly signal: AbortSignal;
   /**
    * Creates a client of the simulated cluster. `createClient` does the same inside the process, and

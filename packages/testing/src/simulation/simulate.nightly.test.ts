@@ -135,6 +135,25 @@ describe('a process', () => {
     );
   });
 
+  test.each([
+    [undefined, 10],
+    [25_000, 25],
+  ])('with killAfterMs of %s is killed %i s after a deploy has begun', async (killAfterMs, seconds) => {
+    const lifetimes = new Set<number>();
+    const scenario: Scenario = async (sim) => {
+      const main = async (p: SimulatedProcess): Promise<void> => {
+        const client = p.client();
+        while (!p.signal.aborted) await withLock(client, '/lock', () => sleep(100));
+        await sleep(400);
+        for (let second = 1; ; second += 1) await sleep(1_000).then(() => lifetimes.add(second + 1));
+      };
+      sim.process('a', main, killAfterMs === undefined ? {} : { killAfterMs });
+      await sim.faults(30_000, ['deploy']);
+    };
+    await simulate(scenario, ONE);
+    expect(Math.max(...lifetimes)).toBe(seconds);
+  });
+
   test('gets copies from a remote object, and the trace keeps the values as they were', async () => {
     const [row, lines] = [{ items: [1] }, [] as string[]];
     const seen = await inProcess(

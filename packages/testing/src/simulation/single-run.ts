@@ -91,8 +91,8 @@ function simulationOf(
   cluster: TestCluster,
   applications: Application[],
 ): Simulation {
-  const checkMs = (ms: number, min: number): void =>
-    check(Number.isFinite(ms) && ms >= min && ms < RUN_MS_MAX, 'ms', ms, `at least ${min}, and less than an hour`);
+  const checkMs = (ms: number, min: number, name = 'ms'): void =>
+    check(Number.isFinite(ms) && ms >= min && ms < RUN_MS_MAX, name, ms, `at least ${min}, and less than an hour`);
   const sim: Simulation = {
     seed: Math.abs(seed),
     cluster,
@@ -101,7 +101,8 @@ function simulationOf(
     },
     process: (name, main, options = {}, extra?: unknown) => {
       checkSetupArguments('process(name, main, options)', options, extra);
-      const { restartOnCrash = false, ...unknown } = options;
+      const { restartOnCrash = false, killAfterMs = 10_000, ...unknown } = options;
+      checkMs(killAfterMs, 0, 'killAfterMs');
       check(
         typeof name === 'string' && applications.every((app) => app.name !== name),
         'name',
@@ -115,9 +116,11 @@ function simulationOf(
         typeof restartOnCrash === 'boolean' && Object.keys(unknown).length === 0,
         'options',
         options,
-        '{ restartOnCrash: boolean }',
+        '{ restartOnCrash: boolean, killAfterMs: number }',
       );
-      applications.push(new Application({ scheduler, injector, cluster }, name, start, restartOnCrash));
+      applications.push(
+        new Application({ scheduler, injector, cluster }, name, start, { restartOnCrash, killAfterMs }),
+      );
     },
     faults: async (ms, kinds = FAULT_KINDS) => {
       checkMs(ms, 1_000);

@@ -89,7 +89,7 @@ export interface ClientOptions {
   readonly sessionTimeoutMs?: number | undefined;
   /**
    * How long {@link Client.close} waits for running functions and for the release of handles, in
-   * milliseconds: 0 to 3,600,000. Default: 5,000.
+   * milliseconds: 0 to 3,600,000. It counts from the end of `graceMs`, if given. Default: 5,000.
    */
   readonly drainTimeoutMs?: number | undefined;
   /**

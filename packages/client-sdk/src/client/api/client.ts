@@ -1,3 +1,4 @@
+import type { CloseOptions } from '../../base/options/close-options.js';
 import type { Identity } from '../../base/api/credentials.js';
 import type { HistoryChange } from '../../engine/cluster/cluster-uuids.js';
 import type { CallOptions, ConnectOptions, ReadCallOptions, StatusOptions } from '../../base/api/call-options.js';
@@ -163,6 +164,15 @@ export interface Client extends Calls, AsyncDisposable {
    * server only, until `connect({ serverId: null })`. That server forwards writes to the leader.
    */
   connect(options?: ConnectOptions): Promise<ServerInfo>;
+  /**
+   * Closes the client, and gives running functions of `withLock`, `withPermit`, `runOnce` and jobs
+   * `graceMs` to finish before their signals are aborted. New work is refused, and terms,
+   * partitions, announcements and handles are asked to stop, at once. Resolves as soon as all work
+   * has ended. A later call can shorten the grace period; without `graceMs`, it only waits.
+   *
+   * @throws {@link BadArgumentsError} for an invalid option. The client then stays open.
+   */
+  close(options: CloseOptions | undefined): Promise<void>;
   /**
    * Closes the client. It aborts the signals of all recipes, waits up to `drainTimeoutMs` for their
    * running functions, terms and partition handlers, and only then releases their locks. It waits

@@ -206,7 +206,7 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
     const end = (): void => this.#end(aboutPath(closedError(), this.#path), true);
     if (this.#tasks === undefined) {
       if (this.#caller.hasSession && !this.isInternal) this.#leaveDrain = this.#drain.onOverdue(end);
-    } else if (!this.#caller.hasSession) this.#leaveDrain = onAbort(this.#drain.workSignal(), end);
+    } else if (!this.#caller.hasSession) this.#leaveDrain = onAbort(this.#drain.workSignal('open-ended'), end);
   }
 
   // Callbacks of the iterator or listener that consumes the events.

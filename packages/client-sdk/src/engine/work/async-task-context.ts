@@ -13,6 +13,8 @@ export interface Task {
   readonly onStuck?: ((error: DOMException) => void) | undefined;
   /** Its success is recorded, so a shutdown gives it time to finish before it aborts signals. */
   readonly isJob?: boolean;
+  /** It lasts until it is asked to stop, so a shutdown gives it no grace period. */
+  readonly isOpenEnded?: boolean;
   /** Replaces the text of the report, once the function has returned and the task waits for zkl. */
   stuckMessage?: string;
   /** Why the function may have stopped early. If this is set, its return is not a success. */

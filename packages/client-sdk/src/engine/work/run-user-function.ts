@@ -8,8 +8,8 @@
  * 1. The client's drain (`shutdown-drain.ts`) refuses new tasks and ends the waits of recipes,
  *    except inside a running task. The async context tells in which tasks a caller runs
  *    (`async-task-context.ts`, and `for-await-tasks.ts` for the body of a loop).
- * 2. The drain aborts the signals: that of a job and of all work inside it after half of the
- *    timeout, and the others at once.
+ * 2. The drain aborts the signals: those of functions, jobs and all work inside them after the
+ *    grace period, and the others at once. By default only jobs have one: half of the timeout.
  * 3. The abort interrupts each task that has taken the signal, and the tasks around it
  *    (`abort-signal-tracking.ts`). So does the end of a wait or a watch that the task depends on.
  * 4. The functions finish, while their calls work and their locks stay held. One that returns after

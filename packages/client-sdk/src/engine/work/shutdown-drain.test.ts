@@ -133,9 +133,9 @@ describe('after close', () => {
   it('a job has half of the timeout, and work that a task starts later has all of it', async () => {
     const job = start({ isJob: true }).task;
     const inJob = (): AbortSignal => inTask(job, () => drain.workSignal());
-    const earlier = { plain: drain.workSignal(), job: drain.workSignal(true), inJob: inJob() };
+    const earlier = { plain: drain.workSignal(), job: drain.workSignal('job'), inJob: inJob() };
     close();
-    const signals = Object.entries({ ...earlier, lateJob: drain.workSignal(true), lateInJob: inJob() });
+    const signals = Object.entries({ ...earlier, lateJob: drain.workSignal('job'), lateInJob: inJob() });
     const live = (): string[] => signals.filter(([, signal]) => !signal.aborted).map(([name]) => name);
     expect(live()).toEqual(['job', 'inJob', 'lateInJob']);
     await vi.advanceTimersByTimeAsync(TIMEOUT_MS / 2);

@@ -52,16 +52,18 @@ export class Drain {
   readonly #acquisitions = new Set<Promise<unknown>>();
   readonly #reported = new WeakSet<Task>();
   readonly #closing = new AbortController();
-  readonly #halfway = new AbortController();
+  readonly #graceOver = new AbortController();
+  readonly #jobGraceOver = new AbortController();
   readonly #overdue = new AbortController();
   readonly #noLocks = new AbortController();
   readonly #hold = new ProcessHold();
   readonly #closed = Promise.withResolvers<void>();
   readonly #onlyClosersLeft = Promise.withResolvers<void>();
+  readonly #timers: ReturnType<typeof setTimeout>[] = [];
   #state: 'open' | 'draining' | 'overdue' | 'released' = 'open';
   #waits = 0;
   #steps: DrainSteps | undefined;
-  #timer: ReturnType<typeof setTimeout> | undefined;
+  #hasGrace = false;
 
   constructor(diagnostics: Reporter, timeoutMs = DRAIN_TIMEOUT_MS_DEFAULT) {
     this.#diagnostics = diagnostics;
@@ -71,6 +73,16 @@ export class Drain {
   /** Aborted with `CLIENT_CLOSED` when `close` is called. */
   get closing(): AbortSignal {
     return this.#closing.signal;
+  }
+
+  /** Aborted with `CLIENT_CLOSED` at the end of the grace period. Without one, `close` does that. */
+  get graceOver(): AbortSignal {
+    return this.#graceOver.signal;
+  }
+
+  /** Whether `close` was called with a grace period that has not ended. */
+  get isInGrace(): boolean {
+    return this.#hasGrace && !this.graceOver.aborted;
   }
 
   /** Calls `callback` when `close` stops waiting, unless it has. The result unsubscribes. */
@@ -107,14 +119,21 @@ export class Drain {
   }
 
   /**
-   * The signal that asks work which starts now to stop. A job, and all work inside it, has half of
-   * the timeout, because it is better finished than repeated. What a task starts during the
-   * shutdown has a whole timeout of its own. So no signal is aborted before those around it.
+   * The signal that asks work which starts now to stop. A function or a job, and all work inside
+   * it, has the grace period. Without one, a job has half of the timeout, because it is better
+   * finished than repeated. What a task starts after the grace period has a whole timeout of its
+   * own. So no signal is aborted before those around it.
+   *
+   * @param kind - `open-ended` work, such as a handle or a term, lasts until it is asked to stop.
    */
-  workSignal(isJob = false): AbortSignal {
+  workSignal(kind: 'function' | 'job' | 'open-ended' = 'function'): AbortSignal {
     const outer = this.enclosing();
-    if (this.#state === 'open') return isJob || outer.some((task) => task.isJob) ? this.#halfway.signal : this.closing;
-    if (outer.length === 0) return this.closing;
+    if (this.#state !== 'open' && outer.length === 0) return this.closing;
+    if (this.#state === 'open' || this.isInGrace) {
+      if (kind === 'job' || outer.some((task) => task.isJob)) return this.#jobGraceOver.signal;
+      if (kind === 'function' || outer.some((task) => !task.isOpenEnded)) return this.graceOver;
+      if (this.#state === 'open') return this.closing;
+    }
     const own = new AbortController();
     backgroundTimeout(() => own.abort(closedError()), this.timeoutMs);
     return own.signal;
@@ -194,18 +213,23 @@ export class Drain {
 
   /**
    * Resolves after the release, or at the timeout. Inside a task, it resolves as soon as only the
-   * tasks that have called it are left, with their handles. The steps of the first call apply.
+   * tasks that have called it are left, with their handles. The steps of the first call apply. A
+   * later call can shorten the grace period, because the first timer of each step counts.
    */
-  close(steps?: DrainSteps): Promise<void> {
+  close(steps?: DrainSteps, graceMs?: number): Promise<void> {
     const own = this.enclosing();
     for (const task of own) this.#closers.add(task);
-    if (this.#state === 'open') {
+    const isFirst = this.#state === 'open';
+    if (isFirst) {
       this.#state = 'draining';
       this.#steps = steps;
-      if (!this.#isEmpty) this.#timer = setTimeout(() => this.#onHalfway(), this.timeoutMs / 2);
+      this.#hasGrace = graceMs !== undefined;
     }
+    if (this.#state === 'draining' && !this.#isEmpty && (isFirst || graceMs !== undefined))
+      this.#timers.push(setTimeout(() => this.#onGraceOver(graceMs), graceMs ?? this.timeoutMs / 2));
     this.#advance();
     this.#closing.abort(closedError());
+    if (!this.#hasGrace) this.#graceOver.abort(this.closing.reason);
     return (own.length > 0 ? this.#onlyClosersLeft : this.#closed).promise;
   }
 
@@ -261,15 +285,16 @@ export class Drain {
     await this.#steps?.release();
   }
 
-  #onHalfway(): void {
-    this.#timer = setTimeout(() => this.#onTimeout(), this.timeoutMs / 2);
-    this.#halfway.abort(closedError());
+  #onGraceOver(graceMs: number | undefined): void {
+    this.#timers.push(setTimeout(() => this.#onTimeout(), graceMs === undefined ? this.timeoutMs / 2 : this.timeoutMs));
+    for (const phase of [this.#graceOver, this.#jobGraceOver]) phase.abort(closedError());
   }
 
   #onTimeout(): void {
-    const when = `${this.timeoutMs} ms after the shutdown began. It keeps what it holds until it returns or the process exits. Make it stop sooner, or raise drainTimeoutMs`;
+    const since = `${this.timeoutMs} ms after ${this.#hasGrace ? 'the grace period' : 'the shutdown began'}`;
+    const when = `${since}. It keeps what it holds until it returns or the process exits. Make it stop sooner, or raise drainTimeoutMs`;
     for (const task of [...this.#tasks]) this.#reportStuck(task, when);
-    this.#reportHandles();
+    this.#reportHandles(since);
     this.#stopWaiting('overdue');
     this.#steps?.onOverdue();
     this.#closed.resolve();
@@ -277,19 +302,19 @@ export class Drain {
 
   #stopWaiting(state: 'overdue' | 'released'): void {
     this.#state = state;
-    clearTimeout(this.#timer);
+    for (const timer of this.#timers) clearTimeout(timer);
     this.#updateHold();
-    for (const phase of [this.#halfway, this.#overdue]) phase.abort(closedError());
+    for (const phase of [this.#graceOver, this.#jobGraceOver, this.#overdue]) phase.abort(closedError());
     this.#onlyClosersLeft.resolve();
   }
 
-  #reportHandles(): void {
+  #reportHandles(since: string): void {
     const [first, ...others] = this.#handles;
     if (first === undefined) return;
     const more = others.length === 0 ? '' : `, like ${others.length} more`;
     this.#diagnostics.report(
       { event: 'still_running', path: first.path },
-      `The handle of ${first.path} is still held ${this.timeoutMs} ms after the shutdown began${more}. It stays held until it is released or the process exits. Release it when its signal is aborted, or before close()`,
+      `The handle of ${first.path} is still held ${since}${more}. It stays held until it is released or the process exits. Release it when its signal is aborted, or before close()`,
     );
   }
 

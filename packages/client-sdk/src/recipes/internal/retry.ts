@@ -54,15 +54,15 @@ export async function openSessionWithRetry(client: Pick<Client, 'session'>, opti
 
 /** Opens a mirror, retrying for as long as the cluster is unavailable. */
 export async function openMirrorWithRetry(calls: Pick<Calls, 'mirror'>, path: string): Promise<Mirror> {
-  const { closing } = drainOf(calls);
-  const pauseAfter = createRetryDelay(calls, closing, { waitsFromStart: true });
+  const { graceOver } = drainOf(calls);
+  const pauseAfter = createRetryDelay(calls, graceOver, { waitsFromStart: true });
   for (;;) {
     try {
       return await calls.mirror(path);
     } catch (error) {
       if (!isZklError(error) || !error.retryable || error.code === 'TOO_MANY_WATCHES') throw error;
       await pauseAfter(error);
-      closing.throwIfAborted();
+      graceOver.throwIfAborted();
     }
   }
 }

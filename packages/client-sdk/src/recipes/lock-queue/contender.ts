@@ -21,6 +21,7 @@ import { createEntry, type OwnEntry, type EntryOptions } from './create-entry.js
 import { waitLimitOf, untilAborted } from '../internal/until-aborted.js';
 import { closedError } from '../../engine/work/shutdown-drain.js';
 import { IGNORED_BY_HANDOVERS } from '../../base/call-markers/ignored-by-handovers.js';
+import { drainOf } from '../internal/internals-of.js';
 import { afterHandovers, handOver, takeOver } from '../internal/handover.js';
 
 /** The queue to join, and the entries to wait for. */
@@ -196,7 +197,7 @@ export class Contender implements OwnZnode {
   /**
    * Returns the {@link SessionHolding} of an entry that nothing blocks.
    *
-   * @param stop - Aborts its signal during a shutdown. Default: the start of the shutdown does.
+   * @param stop - Aborts its signal during a shutdown. Default: the signal for its kind of holder.
    * @param listener - Needs `checksOwnEntry`, without which the wait has already started the watch.
    */
   hold(stop?: AbortSignal, listener?: SetListener): SessionHolding {
@@ -210,6 +211,7 @@ export class Contender implements OwnZnode {
     const { parentPath, holder } = this.#options;
     const leave = (handover: HandoverOptions | undefined): Promise<void> =>
       handover ? handOver(this.#session, parentPath, () => this.leave(), handover) : this.leave();
+    if (holder === 'function') stop ??= drainOf(this.#session).workSignal();
     const holding = new SessionHolding(this.#session, this.czxid, leave, follow, stop);
     if (holder !== undefined) holding.onStop(trackHolder(this.#session, parentPath, holder));
     if (holder === 'handle') holding.asHandle(parentPath);

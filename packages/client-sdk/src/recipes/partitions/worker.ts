@@ -225,7 +225,7 @@ export class PartitionWorker<P> {
     };
     const name = `The handler of partition ${String(partition)} of ${path}`;
     const onStuck = onError && ((error: DOMException) => this.#report(error, partition));
-    const work = new Work(drainOf(this.#session), { name, path, onStuck }, ownership);
+    const work = new Work(drainOf(this.#session), { name, path, onStuck, isOpenEnded: true }, ownership);
     const startedAtMs = performance.now();
     const outcome = await work
       .run(() => work.call(() => handler(work.argument({ partition, token: holding.token }))))

@@ -12,6 +12,8 @@ import {
   type ScheduleEachOptions,
 } from './runner/job-list.js';
 import { OPTIONS, jobSettingsOf } from './job-settings.js';
+import type { CloseOptions } from '../../base/options/close-options.js';
+import { jobStopOf } from './runner/job-stop.js';
 
 /** This process's instance of a list of jobs. Closing the client closes it too. */
 export interface ScheduledJobs extends AsyncDisposable {
@@ -26,6 +28,11 @@ export interface ScheduledJobs extends AsyncDisposable {
    *   unknown fields. Nothing has changed then.
    */
   set(definitions: readonly JobDefinition[]): ReadonlyMap<string, ZklError>;
+  /**
+   * Like `close()`, but gives running functions `graceMs` to finish. Only the first call sets that
+   * time, and closing the client can shorten it.
+   */
+  close(options: CloseOptions | undefined): Promise<void>;
   /** Stops this instance as a shutdown does, and resolves when its functions have finished. */
   close(): Promise<void>;
 }
@@ -67,7 +74,7 @@ export function scheduleEach(
     OPTIONS.filter((option) => option !== 'cron'),
   );
   const list = new JobList(client, folder, { ...options }, fn);
-  const close = (): Promise<void> => list.close();
+  const close = async (given?: CloseOptions, extra?: unknown): Promise<void> => list.close(jobStopOf(given, extra));
   // A job must not inherit the user or the transaction of the request that happens to add it.
   const set = bindContext((definitions: readonly JobDefinition[]) => outsideTasks(() => list.set(definitions)));
   return { set, close, [Symbol.asyncDispose]: close };

@@ -109,7 +109,7 @@ export class SessionHolding extends SignalCarrier implements Holding, Ownership 
     token: bigint,
     deleteZnode: DeleteZnode,
     follow?: (callback: OnLoss) => () => void,
-    stop: AbortSignal = drainOf(session).workSignal(),
+    stop: AbortSignal = drainOf(session).workSignal('open-ended'),
   ) {
     // This is the signal of a handle. A function gets its signal from its `Work` instead.
     super(() => this.#take());

@@ -30,14 +30,14 @@ export async function* renewedSessions(
   timeoutMs: number | undefined,
   signal: AbortSignal | undefined,
 ): AsyncGenerator<RenewedSession, void, undefined> {
-  const shutdown = drainOf(client).workSignal();
+  const shutdown = drainOf(client).workSignal('open-ended');
   using opening = joinSignals([signal, shutdown]);
   const finishRun = trackRun(client, path);
   try {
     while (!opening.signal.aborted) {
       const session = await openSessionWithRetry(client, { timeoutMs, signal: opening.signal });
       // The drain behind a wrapper was not known before its first session.
-      using stop = joinSignals([opening.signal, drainOf(session).workSignal()]);
+      using stop = joinSignals([opening.signal, drainOf(session).workSignal('open-ended')]);
       try {
         if (!stop.signal.aborted) yield { session, stop: stop.signal };
       } finally {

@@ -10,6 +10,7 @@ import type { SessionHolding } from '../../internal/ownership/holding.js';
 import { diagnosticsOf, drainOf, internalsOf } from '../../internal/internals-of.js';
 import type { SessionUse } from '../../internal/sessions/shared-session.js';
 import { CancelWatch } from './cancel-watch.js';
+import { JobStop } from './job-stop.js';
 import type { JobRecord } from '../record/job-record.js';
 import { CANCELLED, endAttempt, lastSuccessBefore, startAttempt, type Result } from '../planning/plan.js';
 import type { JobSettings } from '../job-settings.js';
@@ -136,7 +137,7 @@ export class Attempt {
   #arm(record: JobRecord): () => void {
     const { timeoutMs, path } = this.#settings;
     const drain = drainOf(this.#turn.session);
-    const shutdown = joinSignals([drain.workSignal(true)]);
+    const shutdown = joinSignals([drain.workSignal('job')]);
     const timers: ReturnType<typeof setTimeout>[] = [];
     const abortAfter = (ms: number, reason: () => unknown): unknown =>
       timers.push(backgroundTimeout(() => this.#abort.abort(reason()), ms));
@@ -145,7 +146,11 @@ export class Attempt {
     const leave = onAbort(this.#stopping, () => {
       // The process may be killed before the function returns, and that must use up no attempt.
       this.#turn.note({ ...record, current: { ...record.current!, isStopping: true } });
-      abortAfter(drain.timeoutMs / 2, closedError);
+      const reason: unknown = this.#stopping.reason;
+      if (reason instanceof JobStop) abortAfter(reason.graceMs, closedError);
+      // The client's grace period replaces the default, even if the job was closed first.
+      else
+        timers.push(backgroundTimeout(() => drain.isInGrace || this.#abort.abort(closedError()), drain.timeoutMs / 2));
     });
     return () => {
       leave();

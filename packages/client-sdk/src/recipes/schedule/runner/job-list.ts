@@ -98,8 +98,8 @@ export class JobList {
     return errors;
   }
 
-  async close(): Promise<void> {
-    this.#closing.abort();
+  async close(reason?: Error): Promise<void> {
+    this.#closing.abort(reason);
     for (const reservation of this.#runners.values()) reservation.abort();
     await Promise.all([...this.#runners.keys()].map((runner) => runner.untilStopped()));
   }
