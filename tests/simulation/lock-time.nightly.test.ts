@@ -15,7 +15,9 @@ test('a function starts with nine tenths of its session timeout, however long it
           leftMs.push((open.mock.settledResults.at(-1)!.value as Session).remainingMs);
           return sim.sleep(Math.random() * 3_000);
         };
-        return repeat(p, () => withLock(client, '/lock', work).then(() => runOnce(client, p.name, sim.nowMs, work)));
+        return repeat(p, () =>
+          withLock(client, '/lock', work).then(() => runOnce(client, p.name, sim.nowMs, work, { keepMs: 86_400_000 })),
+        );
       });
       await sim.faults(60_000, ['kill']);
       assert.ok(leftMs.length > 0 && Math.min(...leftMs) > 8_950, `only ${Math.min(...leftMs)} ms`);

@@ -179,10 +179,16 @@ export const RECIPES: Scenarios = {
         p,
         async () => {
           const slot = Math.floor(sim.nowMs / 5_000);
-          await runOnce(client, 'job', slot, ({ signal }) => {
-            assert.ok(signal.aborted || !done.has(slot), `slot ${slot} ran after its success`);
-            return job.run(slot);
-          });
+          await runOnce(
+            client,
+            'job',
+            slot,
+            ({ signal }) => {
+              assert.ok(signal.aborted || !done.has(slot), `slot ${slot} ran after its success`);
+              return job.run(slot);
+            },
+            { keepMs: 86_400_000 },
+          );
           done.add(slot);
         },
         3_000,

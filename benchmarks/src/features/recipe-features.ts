@@ -256,7 +256,7 @@ export const RECIPE_FEATURES: readonly Feature[] = [
     ...FREE,
     work: [3, 0],
     sdk: ({ client }, { sdk, root, each }) =>
-      each(async (path) => (await sdk.runOnce(client, basename(path), 1, yes, { path: root })).ran),
+      each(async (path) => (await sdk.runOnce(client, basename(path), 1, yes, { keepMs: 86_400_000, path: root })).ran),
   },
   {
     name: 'Group',

@@ -260,7 +260,10 @@ export const USES = {
   }),
   queue,
   'read-write-lock': held(({ session, path }) => new zkl.ReadWriteLock(session, path).acquireWrite()),
-  'run-once': once(async ({ session, path }, key) => (await zkl.runOnce(session, 'job', key, () => 0, { path })).ran),
+  'run-once': once(
+    async ({ session, path }, key) =>
+      (await zkl.runOnce(session, 'job', key, () => 0, { keepMs: 86_400_000, path })).ran,
+  ),
   schedule: job,
   semaphore: held(({ session, path }) => new zkl.Semaphore(session, path, 2).acquire()),
   'service-discovery': passing(async ({ client, path }) => {

@@ -51,7 +51,7 @@ describe('the data of an application', () => {
   test('returns after an overwrite, although locks were used since', async () => {
     const root = await site.tree(CONFIG);
     await site.client.set(`${root}/db/host`, 'oops');
-    await runOnce(site.client, 'job', 'slot', () => undefined, { path: `${root}/once` });
+    await runOnce(site.client, 'job', 'slot', () => undefined, { keepMs: 86_400_000, path: `${root}/once` });
     expect((await undoLast(root)).code).toBe(0);
     expect(await site.dump(root)).toMatchObject({ ...CONFIG, 'once/job/done/slot': expect.any(String) as unknown });
   });
@@ -371,7 +371,8 @@ describe('locks, queues and jobs', () => {
 
   test('a slot of runOnce stays done, and is done again after a deletion', async () => {
     const root = await site.tree({});
-    const run = async () => (await runOnce(site.client, 'job', 'slot', () => 0, { path: root })).ran;
+    const run = async () =>
+      (await runOnce(site.client, 'job', 'slot', () => 0, { keepMs: 86_400_000, path: root })).ran;
     const at = await now();
     await run();
     await site.run(['undo', root, '--at', at]);

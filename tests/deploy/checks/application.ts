@@ -19,7 +19,7 @@ process.on('SIGTERM', () => process.exit());
   setInterval(() => flag.value === last || console.log('flag', (last = flag.value)), 50);
   for (let attempt = 0; attempt < 100; attempt++) {
     try {
-      await runOnce(client, 'migration', 'v1', () => console.log('migration v1'));
+      await runOnce(client, 'migration', 'v1', () => console.log('migration v1'), { keepMs: 86_400_000 });
       await withLock(client, '/lock', async ({ token, signal }) => {
         console.log('acquired ' + token);
         await events.once(signal, 'abort');

@@ -133,7 +133,7 @@ const RECIPES: Record<string, (path: string, session: Session, client: Client) =
   claim: (path, session) => claim(session, path, { keepMs: 3_600_000 }),
   fencing: (path, session) => session.create(path).then(() => fencedSet(session, path, 'x', 1n)),
   onlyOne: (path, session) => onlyOne(session, 'job', { path, quietMs: 1000 }, () => undefined)(),
-  runOnce: (path, session) => runOnce(session, 'job', 1, () => undefined, { path }),
+  runOnce: (path, session) => runOnce(session, 'job', 1, () => undefined, { keepMs: 86_400_000, path }),
   nodeCron: async (path, _, client) => zklCoordinator(client, { path }).shouldRun('job:1', 1000),
   redlock: (_path, _, client) => new Redlock([client]).using(['job'], 30_000, () => Promise.resolve()),
   health: (_path, _, client) => client.exists('/'),

@@ -30,7 +30,7 @@ const WAITS: Record<string, (client: Client, signal: AbortSignal) => Promise<unk
   withLock: (client, signal) => withLock(client, '/a', nothing, { signal }),
   leaderTerms: (client, signal) => leaderTerms(client, '/a', { signal }).next(),
   withPartitions: (client, signal) => withPartitions(client, '/a', 1, nothing, { signal }),
-  runOnce: (client, signal) => runOnce(client, 'a', 1, nothing, { signal }),
+  runOnce: (client, signal) => runOnce(client, 'a', 1, nothing, { keepMs: 86_400_000, signal }),
   liveValue: (client, signal) => liveValue(client, '/a', { schema: jsonCodec(), default: 0, signal }),
   watch: (client, signal) => client.watch('/a', { signal }).forEach(nothing),
 };
@@ -181,7 +181,7 @@ it('a job that has returned but cannot be recorded at shutdown is reported as su
   const { logger, find } = recorder();
   const client = createClient({ endpoints: own.endpoints, drainTimeoutMs: 50, logger });
   await new Promise((resolve, reject) => {
-    runOnce(client, 'bill', 1, () => own.kill().then(resolve)).catch(reject);
+    runOnce(client, 'bill', 1, () => own.kill().then(resolve), { keepMs: 86_400_000 }).catch(reject);
   });
   await client.close();
   expect((await find('still_running')).message).toMatch(/bill for 1 has returned, .* may run again/);

@@ -18,7 +18,10 @@ it('recipes run where AsyncLocalStorage has no enterWith and no disable, as in C
     });
   }
   for await (const _ of leaderTerms(client, '/leader')) {
-    expect(await runOnce(client, 'job', 1, () => withLock(client, '/lock', () => 1))).toEqual({ ran: true, value: 1 });
+    expect(await runOnce(client, 'job', 1, () => withLock(client, '/lock', () => 1), { keepMs: 86_400_000 })).toEqual({
+      ran: true,
+      value: 1,
+    });
     break;
   }
   expect.assertions(1);

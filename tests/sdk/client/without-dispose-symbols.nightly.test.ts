@@ -15,7 +15,7 @@ test('the recipes work without Symbol.dispose and Symbol.asyncDispose, as in som
   const client = cluster.client();
 
   expect((await withLock(client, '/lock', ({ signal }) => signal)).aborted).toBe(true);
-  expect(await runOnce(client, 'job', 1, () => 'done')).toEqual({ ran: true, value: 'done' });
+  expect(await runOnce(client, 'job', 1, () => 'done', { keepMs: 86_400_000 })).toEqual({ ran: true, value: 'done' });
 
   const [stop, owned] = [new AbortController(), [] as number[]];
   await withPartitions(client, '/orders', 1, ({ partition }) => (owned.push(partition), stop.abort()), {

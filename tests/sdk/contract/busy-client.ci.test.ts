@@ -100,7 +100,7 @@ describe("a function's release waits for its updates", () => {
         updates.start();
         throw new Error('step');
       };
-      await expect(runOnce(client, 'job', 1, fail)).rejects.toThrow('step');
+      await expect(runOnce(client, 'job', 1, fail, { keepMs: 86_400_000 })).rejects.toThrow('step');
       expect(updates.left).toBe(0);
     }),
   );

@@ -84,7 +84,9 @@ describe('a handover still waits for', () => {
     "a function's claim, although the session makes other calls",
     withSession(async (session, _, scene) => {
       scene.repeat(() => session.exists('/unrelated'));
-      await runOnce(session, 'job', 1, () => void claim(session, '/a/b/c', { keepMs: 3_600_000 }));
+      await runOnce(session, 'job', 1, () => void claim(session, '/a/b/c', { keepMs: 3_600_000 }), {
+        keepMs: 86_400_000,
+      });
       expect(await session.exists('/a/b/c')).toBeDefined();
     }),
   );

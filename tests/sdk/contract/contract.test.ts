@@ -79,7 +79,7 @@ describe.each(TRANSPORTS.slice(0, sample(1, 1, Infinity)))('%s', (transport) => 
       const client = await server.client({ drainTimeoutMs: NEVER_MS });
       const { finish } = await startBlocked(
         fixture,
-        (_, fn) => runOnce(client, 'a', 1, ({ signal }) => fn(signal)),
+        (_, fn) => runOnce(client, 'a', 1, ({ signal }) => fn(signal), { keepMs: 86_400_000 }),
         client,
       );
       const stopping = server.stop();
@@ -124,11 +124,17 @@ describe.each(TRANSPORTS.slice(0, sample(1, 1, Infinity)))('%s', (transport) => 
 
     it.each(['signal', 'watch'])('does not record a job that the end of its %s has stopped', async (kind) => {
       const client = fixture.client({ drainTimeoutMs: 20 });
-      const interrupted = runOnce(client, 'a', 1, async (held) => {
-        void client.close();
-        if (kind === 'signal') await new Promise((resolve) => held.signal.addEventListener('abort', resolve));
-        else for await (const _ of client.watch('/b')) break;
-      });
+      const interrupted = runOnce(
+        client,
+        'a',
+        1,
+        async (held) => {
+          void client.close();
+          if (kind === 'signal') await new Promise((resolve) => held.signal.addEventListener('abort', resolve));
+          else for await (const _ of client.watch('/b')) break;
+        },
+        { keepMs: 86_400_000 },
+      );
       await expect(interrupted).rejects.toMatchObject({ code: 'CLIENT_CLOSED' });
       expect(await once(fixture.client(), nothing)).toMatchObject({ ran: true });
     });
@@ -314,14 +320,20 @@ describe.each(TRANSPORTS.slice(0, sample(1, 1, Infinity)))('%s', (transport) => 
           await startBlocked(fixture, run, fixture.client());
           const open = vi.spyOn(client, 'session');
           const isLoop = name === 'leading' || name === 'partitioned';
-          const job = runOnce(client, 'outer', 1, async () => {
-            open.mockClear();
-            const waiting = outcomeOf(run(wrap(client), nothing));
-            await until(() => open.mock.settledResults.some(({ type }) => type === 'fulfilled'));
-            void client.close();
-            // A job may need a lock in order to finish, so only loops are ended.
-            if (isLoop) await waiting;
-          });
+          const job = runOnce(
+            client,
+            'outer',
+            1,
+            async () => {
+              open.mockClear();
+              const waiting = outcomeOf(run(wrap(client), nothing));
+              await until(() => open.mock.settledResults.some(({ type }) => type === 'fulfilled'));
+              void client.close();
+              // A job may need a lock in order to finish, so only loops are ended.
+              if (isLoop) await waiting;
+            },
+            { keepMs: 86_400_000 },
+          );
           expect(await outcomeOf(job)).toEqual(
             isLoop ? expect.objectContaining({ code: 'CLIENT_CLOSED' }) : 'resolved',
           );
@@ -479,11 +491,11 @@ describe.each(TRANSPORTS.slice(0, sample(1, 1, Infinity)))('%s', (transport) => 
       const client = fixture.client();
       const open = vi.spyOn(client, 'session');
       await withLock(client, '/a', nothing, { sessionTimeoutMs: 70_000 });
-      await runOnce(client, 'a', 1, nothing, { sessionTimeoutMs: 70_000 });
+      await runOnce(client, 'a', 1, nothing, { keepMs: 86_400_000, sessionTimeoutMs: 70_000 });
       expect(open.mock.settledResults.map(({ value }) => (value as Session).timeoutMs)).toEqual([70_000]);
       const tooLong = /BAD_ARGUMENTS.*600000 ms.*at most 120000 ms.*timing.maxSessionTimeoutMs/;
       const options = { sessionTimeoutMs: 600_000 };
-      await expect(runOnce(client, 'a', 2, nothing, options)).rejects.toThrow(tooLong);
+      await expect(runOnce(client, 'a', 2, nothing, { keepMs: 86_400_000, ...options })).rejects.toThrow(tooLong);
       await expect(withLock(fixture.client(options), '/a', nothing)).rejects.toThrow(tooLong);
       await expect(leaderTerms(client, '/a', options).next()).rejects.toThrow(tooLong);
       await expect(withPartitions(client, '/b', 1, nothing, options)).rejects.toThrow(tooLong);

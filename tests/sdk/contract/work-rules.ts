@@ -75,7 +75,9 @@ export function handsOutSignal(hold: Hold, stops: readonly Stop[] = [byClosing, 
         void client.close();
         await fixture.logged('still_running');
       };
-      const result = await within(hold, client, 'a', (argument) => runOnce(client, 'inner', 1, job(argument)));
+      const result = await within(hold, client, 'a', (argument) =>
+        runOnce(client, 'inner', 1, job(argument), { keepMs: 86_400_000 }),
+      );
       expect(result).toMatchObject({ ran: true });
     },
     async innerWork(fixture) {
@@ -93,11 +95,14 @@ export function handsOutSignal(hold: Hold, stops: readonly Stop[] = [byClosing, 
             void abort();
             await until(() => peek(signal));
           });
-          await outcomeOf(runOnce(client, 'inner', 1, job));
+          await outcomeOf(runOnce(client, 'inner', 1, job, { keepMs: 86_400_000 }));
           return job.mock.calls.length > 0;
         });
         expect(hasStarted).toBe(true);
-        expect(await runOnce(observer, 'inner', 1, nothing), `${stop.name}, ${String(use)}`).toMatchObject({
+        expect(
+          await runOnce(observer, 'inner', 1, nothing, { keepMs: 86_400_000 }),
+          `${stop.name}, ${String(use)}`,
+        ).toMatchObject({
           ran: true,
         });
       }

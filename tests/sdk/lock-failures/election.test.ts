@@ -86,7 +86,10 @@ describe('leaderTerms', () => {
 
   test('does not fail the job around it when its own signal stops it', async ({ other, path }) => {
     const job = () => leaderTerms(other, path, { signal: AbortSignal.abort() }).next();
-    expect(await runOnce(other, 'job', 1, job, { path })).toMatchObject({ ran: true, value: { done: true } });
+    expect(await runOnce(other, 'job', 1, job, { keepMs: 86_400_000, path })).toMatchObject({
+      ran: true,
+      value: { done: true },
+    });
   });
 
   for (const passesOptions of [true, false]) {
@@ -95,7 +98,7 @@ describe('leaderTerms', () => {
       const { client } = join({ drainTimeoutMs: 10 });
       await lead(otherSession, path, 'first');
       const session = vi.fn<Client['session']>((options) => client.session(passesOptions ? options : {}));
-      const job = runOnce(client, 'job', 1, () => leaderTerms({ session }, path).next(), { path });
+      const job = runOnce(client, 'job', 1, () => leaderTerms({ session }, path).next(), { keepMs: 86_400_000, path });
       expect(await stateOf(job)).toBe('blocked');
       await client.close();
       expect(await stateOf(job)).toBe('CLIENT_CLOSED');

@@ -11,7 +11,7 @@ describe.each(
   Object.entries({
     withLock,
     runOnce: (client: Parameters<typeof withLock>[0], path: string, fn: () => unknown, options?: object) =>
-      runOnce(client, 'job', 1, fn, { path, ...options }),
+      runOnce(client, 'job', 1, fn, { keepMs: 86_400_000, path, ...options }),
   }),
 )('the session of %s', (_, run) => {
   for (const event of ['confirmation', 'abort', 'close'] as const) {
@@ -62,13 +62,16 @@ describe.each(
 
 describe('runOnce', () => {
   test('does not wait for the lock of a slot that is done', async ({ other, otherSession, path }) => {
-    await runOnce(other, 'job', 1, vi.fn(), { path });
+    await runOnce(other, 'job', 1, vi.fn(), { keepMs: 86_400_000, path });
     await new Lock(otherSession, `${path}/job/running-1`).acquire();
-    expect(await runOnce(other, 'job', 1, vi.fn(), { path })).toEqual({ ran: false });
+    expect(await runOnce(other, 'job', 1, vi.fn(), { keepMs: 86_400_000, path })).toEqual({ ran: false });
   });
 
   test('rejects with the reason why its function was interrupted', async ({ other, path }) => {
-    const running = runOnce(other, 'job', 1, () => other.deleteRecursive(path).then(settle), { path });
+    const running = runOnce(other, 'job', 1, () => other.deleteRecursive(path).then(settle), {
+      keepMs: 86_400_000,
+      path,
+    });
     await expect(running).rejects.toThrow('deleted');
   });
 });

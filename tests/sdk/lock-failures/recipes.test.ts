@@ -26,7 +26,8 @@ const HANDLES: Readonly<Record<string, Run>> = {
 /** These open their own sessions. */
 const FUNCTIONS: Readonly<Record<string, Run>> = {
   withLock: async (client, path, fn, options) => void (await zkl.withLock(client, path, fn, options)),
-  runOnce: async (client, path, fn, options) => void (await zkl.runOnce(client, 'job', 1, fn, { path, ...options })),
+  runOnce: async (client, path, fn, options) =>
+    void (await zkl.runOnce(client, 'job', 1, fn, { keepMs: 86_400_000, path, ...options })),
   async leaderTerms(client, path, fn, options) {
     for await (const _ of zkl.leaderTerms(client, path, options)) return void (await fn());
     options?.signal?.throwIfAborted();

@@ -154,9 +154,9 @@ describe("manual deletion of a recipe's znodes", () => {
   );
 
   it('runOnce does not record a job as done if its lock was deleted while it ran', { tags: 'slow' }, async () => {
-    const lost = runOnce(a, 'taken', 1, () => client.deleteRecursive('/run-once/taken'));
+    const lost = runOnce(a, 'taken', 1, () => client.deleteRecursive('/run-once/taken'), { keepMs: 86_400_000 });
     await expect(lost).rejects.toThrow();
-    expect((await runOnce(b, 'taken', 1, () => 'again')).ran).toBe(true);
+    expect((await runOnce(b, 'taken', 1, () => 'again', { keepMs: 86_400_000 })).ran).toBe(true);
   });
 });
 

@@ -73,7 +73,7 @@ const lock = () => new Lock(session, '/a').acquire(waiting());
 const read = () => new ReadWriteLock(session, '/a').acquireRead(waiting());
 const write = () => new ReadWriteLock(session, '/a').acquireWrite(waiting());
 const permit = () => new Semaphore(session, '/a', 2).acquire(waiting());
-const once = (fn: () => unknown) => runOnce(client, 'a', 1, fn, waiting());
+const once = (fn: () => unknown) => runOnce(client, 'a', 1, fn, { keepMs: 86_400_000, ...waiting() });
 
 it.each<[string, () => Promise<unknown>]>([
   ['Lock twice', () => lock().then(lock)],

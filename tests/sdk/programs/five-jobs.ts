@@ -45,7 +45,7 @@ async function untilClosed(step: () => Promise<unknown>): Promise<void> {
 void untilClosed(() => withLock(client, '/lock', () => work('lock')));
 void untilClosed(() => {
   const slot = Math.floor(Date.now() / 150);
-  return runOnce(client, 'job', slot, () => work(`job-${slot}`)).then(() => delay(10));
+  return runOnce(client, 'job', slot, () => work(`job-${slot}`), { keepMs: 86_400_000 }).then(() => delay(10));
 });
 void withPartitions(client, '/partitions', 3, async ({ partition, signal }) => {
   while (!signal.aborted) await work(`partition-${partition}`);

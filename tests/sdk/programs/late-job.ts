@@ -11,12 +11,20 @@ const client = createClient({
 let onStart: () => void;
 const closed = new Promise<void>((resolve) => (onStart = resolve)).then(() => client.close());
 let billed = 0;
-const job = runOnce(client, 'billing', 1, async () => {
-  onStart();
-  await closed;
-  for (const id of [0, 1, 2])
-    await withLock(client, `/accounts/${id}`, () => (billed += 1), { sessionTimeoutMs: 9_000 }).catch(() => undefined);
-});
+const job = runOnce(
+  client,
+  'billing',
+  1,
+  async () => {
+    onStart();
+    await closed;
+    for (const id of [0, 1, 2])
+      await withLock(client, `/accounts/${id}`, () => (billed += 1), { sessionTimeoutMs: 9_000 }).catch(
+        () => undefined,
+      );
+  },
+  { keepMs: 86_400_000 },
+);
 const outcome = await job.then(
   () => 'recorded',
   ({ code }: ZklError) => code,

@@ -156,7 +156,7 @@ const QUEUE_RACES: readonly Race[] = [
 ];
 
 async function runSlot(session: Session, path: string, fn: () => unknown = () => undefined): Promise<boolean> {
-  return (await runOnce(session, 'job', 'slot', fn, { path })).ran;
+  return (await runOnce(session, 'job', 'slot', fn, { keepMs: 86_400_000, path })).ran;
 }
 
 /** Resolves when the slot's function has started. The result lets it continue with `rest`. */
@@ -187,7 +187,10 @@ const RUN_ONCE_RACES: readonly Race[] = [
         void new Counter(a, `${path}/count`).add().catch(() => undefined);
         throw new Error('failed');
       });
-      const next = runOnce(sessions.b, 'job', 'slot', () => new Counter(b, `${path}/count`).get(), { path });
+      const next = runOnce(sessions.b, 'job', 'slot', () => new Counter(b, `${path}/count`).get(), {
+        keepMs: 86_400_000,
+        path,
+      });
       return { a: finish, b: () => next.then((result) => result.ran && result.value) };
     },
   },

@@ -50,7 +50,9 @@ it('runOnce with a client runs a job once, and again only after it has failed', 
     .mockImplementationOnce(() => {
       throw new Error('the first run fails');
     });
-  const runs = await Promise.allSettled([1, 2, 3].map(() => runOnce(client, 'report', 1, job, { path: '/deep/jobs' })));
+  const runs = await Promise.allSettled(
+    [1, 2, 3].map(() => runOnce(client, 'report', 1, job, { keepMs: 86_400_000, path: '/deep/jobs' })),
+  );
   const outcomes = runs.map((run) => (run.status === 'rejected' ? 'failed' : run.value.ran ? 'ran' : 'skipped'));
   expect(outcomes.sort()).toEqual(['failed', 'ran', 'skipped']);
   expect(job).toHaveBeenCalledTimes(2);

@@ -20,7 +20,7 @@ const USES: [call: string, use: (path: string) => unknown][] = [
   ['leaderTerms', (path) => zkl.leaderTerms(client, path).next()],
   ['withLock', (path) => zkl.withLock(client, path, work)],
   ['withPartitions', (path) => zkl.withPartitions(client, path, 1, work)],
-  ['runOnce', (path) => zkl.runOnce(client, 'a', 1, work, { path })],
+  ['runOnce', (path) => zkl.runOnce(client, 'a', 1, work, { keepMs: 86_400_000, path })],
   ['onlyOne', (path) => zkl.onlyOne(client, 'a', { quietMs: 1, path }, work)()],
   ['claim', (path) => zkl.claim(client, path, { keepMs: 1_000 })],
   ['enqueue', (path) => zkl.enqueue(client, path, '')],

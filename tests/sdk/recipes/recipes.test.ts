@@ -420,21 +420,28 @@ describe('membership and service discovery', () => {
 describe('runOnce', () => {
   it('runOnce runs a job once per slot, however many sessions request it', async () => {
     let runs = 0;
-    const job = (session: Session) => runOnce(session, 'report', '2026-01-01', () => (runs += 1));
+    const job = (session: Session) =>
+      runOnce(session, 'report', '2026-01-01', () => (runs += 1), { keepMs: 86_400_000 });
     const results = await Promise.all([job(a), job(b), job(c)]);
     expect(results.filter(({ ran }) => ran)).toEqual([{ ran: true, value: 1 }]);
     expect(await job(a)).toEqual({ ran: false });
-    expect((await runOnce(a, 'report', '2026-01-02', () => (runs += 1))).ran).toBe(true);
+    expect((await runOnce(a, 'report', '2026-01-02', () => (runs += 1), { keepMs: 86_400_000 })).ran).toBe(true);
     expect(runs).toBe(2);
   });
 
   it('runOnce runs a job again if it failed or lost its session', async () => {
-    const failing = runOnce(a, 'fragile', 1, () => {
-      throw new Error('no');
-    });
+    const failing = runOnce(
+      a,
+      'fragile',
+      1,
+      () => {
+        throw new Error('no');
+      },
+      { keepMs: 86_400_000 },
+    );
     await expect(failing).rejects.toThrow('no');
-    const dying = runOnce(a, 'fragile', 1, () => a.close());
+    const dying = runOnce(a, 'fragile', 1, () => a.close(), { keepMs: 86_400_000 });
     expect(await failure(dying)).toMatchObject({ code: 'SESSION_EXPIRED' });
-    expect((await runOnce(b, 'fragile', 1, ({ token }) => token)).ran).toBe(true);
+    expect((await runOnce(b, 'fragile', 1, ({ token }) => token, { keepMs: 86_400_000 })).ran).toBe(true);
   });
 });

@@ -79,7 +79,7 @@ async function untilAnotherIsClosed(): Promise<void> {
 type Fn = (held: { readonly signal: AbortSignal }) => Promise<void>;
 const RECIPES: Record<string, (client: Client, fn: Fn) => Promise<unknown>> = {
   withLock: (client, fn) => withLock(client, '/lock', fn),
-  runOnce: (client, fn) => runOnce(client, 'once', 1, fn),
+  runOnce: (client, fn) => runOnce(client, 'once', 1, fn, { keepMs: 86_400_000 }),
   schedule: (client, fn) => schedule(client, 'job', { cron: '* * * * * *' }, fn).ready,
   withPartitions: (client, fn) => withPartitions(client, '/partitions', 1, fn),
   WhileLeading: (client, fn) => new Leaderships(client).join('method', (signal) => fn({ signal })),

@@ -50,11 +50,13 @@ it('a try of a lock refuses a timeout, and names the call that waits', async ({ 
   expect([await admin.exists('/a'), await admin.exists('/b')]).toEqual([undefined, undefined]);
 });
 
-it('runOnce keeps its record for decades, unless keepMs is shorter', async ({ admin }) => {
+it('runOnce requires keepMs, and keeps its record for that long', async ({ admin }) => {
   const job = vi.fn();
   await expect(sdk.runOnce(admin, 'job', 1, job, { keepMs: 0.5 })).rejects.toMatchObject(refusal('keepMs'));
+  for (const options of [UNSET, { keepMs: UNSET }])
+    await expect(sdk.runOnce(admin, 'job', 1, job, options)).rejects.toMatchObject(refusal('has no keepMs'));
   expect(job).not.toHaveBeenCalled();
-  await sdk.runOnce(admin, 'job', 1, job);
+  await sdk.runOnce(admin, 'job', 1, job, { keepMs: 2 ** 40 - 1 });
   await sdk.runOnce(admin, 'job', 2, job, { keepMs: 60_000 });
   const ttlOf = async (slot: number) => (await new Inspector(admin).describeZnode(`/run-once/job/done/${slot}`)).ttlMs;
   expect(await ttlOf(1)).toBeGreaterThan(30 * 365 * 86_400_000);

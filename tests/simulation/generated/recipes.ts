@@ -18,7 +18,7 @@ export const JOBS: readonly Kind[] = ['runOnce', 'schedule'];
 
 export const RUN: Readonly<Record<Kind, Run>> = {
   withLock: (sdk, client, name, body) => sdk.withLock(client, `/${name}`, body),
-  runOnce: (sdk, client, name, body) => sdk.runOnce(client, name, 1, body),
+  runOnce: (sdk, client, name, body) => sdk.runOnce(client, name, 1, body, { keepMs: 86_400_000 }),
   onlyOne: (sdk, client, name, body) => sdk.onlyOne(client, name, { quietMs: 600_000 }, () => body({}))(),
   redlock: (sdk, client, name, body) =>
     new sdk.Redlock(client, { retryCount: -1 }).using([name], 60_000, (signal) => body({ signal })),

@@ -11,7 +11,7 @@ it.each([
   ['/jobs/a', 1, 'The key "/jobs/a" has a slash', 'It is a name, not a path'],
 ])('a job is refused whose key is %s and whose slot is %s', async (key, slot, message, hint) => {
   // It is refused before anything is asked of the session.
-  const running = runOnce({} as Session, key as string, slot as string, () => undefined);
+  const running = runOnce({} as Session, key as string, slot as string, () => undefined, { keepMs: 86_400_000 });
   await expect(running).rejects.toMatchObject({
     code: 'BAD_ARGUMENTS',
     message: expect.stringMatching(new RegExp(`${message}.*${hint}`)) as string,

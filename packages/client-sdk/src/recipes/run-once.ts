@@ -6,7 +6,7 @@ import { deferCleanup } from './internal/defer-cleanup.js';
 import { lostError, untilFirst, type QueueOptions } from './lock-queue/contender.js';
 import type { AcquireOptions, Holding, SessionHolding } from './internal/ownership/holding.js';
 import { RECIPE_CALL_OPTIONS, withParent, type OwnZnode } from './internal/ownership/own-znode.js';
-import { waitLimitOf, reasonOf } from './internal/until-aborted.js';
+import { waitLimitOf, reasonOf, untilAborted } from './internal/until-aborted.js';
 import type { Client } from '../client/api/client.js';
 import { refreshFor, SessionUse } from './internal/sessions/shared-session.js';
 import { DONE } from './run-once/znode-layout.js';
@@ -18,16 +18,19 @@ import { failAs } from './internal/reword-error.js';
 
 export type { Holding } from './internal/ownership/holding.js';
 
+/** More than a record takes beside its name, and than `zkl locks` shows of a holder's data. */
+const RECORD_BYTES = 300;
+
 /** Options of {@link runOnce}. */
 export interface RunOnceOptions extends AcquireOptions {
   /** The parent znode of the jobs' locks and completion records. Default: `/run-once`. */
   readonly path?: string | undefined;
   /**
    * How long a completion record is kept, in milliseconds. A call after that time runs the job
-   * again. Each record is a znode, so set this if there are many slots, to more than any process
-   * can be late. Default and maximum: 34 years.
+   * again. Choose more than any process can be late, and less than the time after which a slot's
+   * name recurs. Each record is a znode. At most 34 years.
    */
-  readonly keepMs?: number | undefined;
+  readonly keepMs: number;
   /**
    * The timeout of the lock's session, in milliseconds. Raise it for a function that blocks the
    * event loop; a killed holder then keeps the lock for longer. Default: that of the client.
@@ -57,7 +60,8 @@ export type RunOnceResult<T> = { readonly ran: true; readonly value: T } | { rea
  *   take over the job, or a closing client has waited half of its `drainTimeoutMs`. Return only
  *   when the work is done; to stop early, throw.
  * @throws any error of `fn`; {@link ZklError} `SESSION_EXPIRED` or `LOCK_LOST` if the success could
- *   not be recorded; and the common errors.
+ *   not be recorded; `MEMORY_FULL`, before `fn` is called, if the record would not fit; and the
+ *   common errors.
  *
  * @example
  * ```ts
@@ -69,7 +73,7 @@ export type RunOnceResult<T> = { readonly ran: true; readonly value: T } | { rea
  *   const headers = { 'idempotency-key': `invoices-${month}` };
  *   const response = await fetch('https://example.org/invoices', { method: 'POST', headers });
  *   if (!response.ok) throw new Error(`HTTP ${response.status}`);
- * });
+ * }, { keepMs: 62 * 86_400_000 });
  * ```
  */
 export async function runOnce<T>(
@@ -77,13 +81,18 @@ export async function runOnce<T>(
   key: string,
   slot: string | number,
   fn: (holding: Pick<Holding, 'signal' | 'token'>) => T | Promise<T>,
-  options: RunOnceOptions = {},
+  options: RunOnceOptions,
 ): Promise<RunOnceResult<T>> {
   checkClient('runOnce', via);
   checkArguments('runOnce(via, key, slot, fn, options)', options, arguments[5]);
-  checkCallOptions('runOnce', options, ['path', 'keepMs', 'sessionTimeoutMs']);
+  checkCallOptions('runOnce', options ?? {}, ['path', 'keepMs', 'sessionTimeoutMs']);
+  if (options?.keepMs === undefined)
+    throw badArguments(
+      'runOnce has no keepMs',
+      'Pass for how many milliseconds a slot stays done, such as { keepMs: 604_800_000 } for a week',
+    );
   const { path = '/run-once', keepMs, sessionTimeoutMs, ...acquire } = copyOptions(options);
-  const ttlMs = integerOption('keepMs', keepMs, 1, TTL_MS_MAX, TTL_MS_MAX);
+  const ttlMs = integerOption('keepMs', keepMs, 1, TTL_MS_MAX, 1);
   if (sessionTimeoutMs !== undefined && !('session' in via))
     throw badArguments('runOnce cannot change the timeout of a session', 'Pass the client, or omit sessionTimeoutMs');
   checkName('key', key);
@@ -151,11 +160,23 @@ async function takeTurn(
   await refreshFor(held, session, signal);
   let isDue = false;
   try {
-    isDue = !(await isDone(session, done, signal));
+    if (await isDone(session, done, signal)) return undefined;
+    await reserveRecord(session, entry, done, signal);
+    isDue = true;
+    return { session, entry, held };
   } finally {
     if (!isDue) await held.releaseAtOnce();
   }
-  return isDue ? { session, entry, held } : undefined;
+}
+
+/**
+ * A full cluster still grants locks, and would refuse the record only after the work. So the queue
+ * entry takes the record's space first, and `record` frees it in the write that needs it.
+ */
+async function reserveRecord(session: Session, entry: OwnZnode, done: string, signal: AbortSignal): Promise<void> {
+  const padding = ' '.repeat(RECORD_BYTES) + done.slice(done.lastIndexOf('/'));
+  const reserving = session.transaction().when(entry.path, { czxid: entry.czxid }).set(entry.path, padding);
+  await untilAborted(reserving.otherwise().commit(RECIPE_CALL_OPTIONS).catch(failAs('runOnce')), signal);
 }
 
 /** Checks that a key or slot can be used as a znode name. @throws {@link BadArgumentsError} */
@@ -185,7 +206,7 @@ async function isDone(session: Session, done: string, signal: AbortSignal): Prom
  */
 async function record(session: Session, { path, czxid }: OwnZnode, done: string, ttlMs: number): Promise<void> {
   const { branch } = await withParent(session, done, () => {
-    const recording = session.transaction().when(path, { czxid });
+    const recording = session.transaction().when(path, { czxid }).set(path, null);
     return recording.create(done, String(czxid), { mode: 'ttl', ttlMs }).otherwise().commit(RECIPE_CALL_OPTIONS);
   }).catch(failAs('runOnce'));
   if (branch === 'else') throw lostError(path);

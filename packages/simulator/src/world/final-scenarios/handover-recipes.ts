@@ -39,8 +39,8 @@ export const RECIPES: Readonly<Record<string, readonly [give: Use, receive?: Use
     ({ session }, path, fn) => new zkl.Barrier(session, path).wait().then(fn),
   ],
   job: [
-    ({ session }, path, fn) => zkl.runOnce(session, 'job', 1, fn, { path }),
-    ({ session }, path, fn) => zkl.runOnce(session, 'job', 1, () => undefined, { path }).then(fn),
+    ({ session }, path, fn) => zkl.runOnce(session, 'job', 1, fn, { keepMs: 86_400_000, path }),
+    ({ session }, path, fn) => zkl.runOnce(session, 'job', 1, () => undefined, { keepMs: 86_400_000, path }).then(fn),
   ],
 };
 
