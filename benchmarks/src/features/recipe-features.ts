@@ -254,7 +254,7 @@ export const RECIPE_FEATURES: readonly Feature[] = [
   {
     name: 'runOnce',
     ...FREE,
-    work: [3, 0],
+    work: [4, 0],
     sdk: ({ client }, { sdk, root, each }) =>
       each(async (path) => (await sdk.runOnce(client, basename(path), 1, yes, { keepMs: 86_400_000, path: root })).ran),
   },

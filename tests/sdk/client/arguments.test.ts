@@ -250,7 +250,11 @@ describe('an AbortController stands for options with its signal', () => {
     withLock: (options) => sdk.withLock(client, '/aborted', work, options),
     acquire: (options) => new sdk.Lock(session, '/aborted').acquire(options),
     take: (options) => new sdk.Queue(session, '/aborted').take(options),
-    runOnce: (options) => sdk.runOnce(client, 'aborted', 1, work, { keepMs: 86_400_000, ...options }),
+    runOnce: ({ signal }) => {
+      const options = Object.assign(new AbortController(), { keepMs: 86_400_000 });
+      options.abort(signal?.reason);
+      return sdk.runOnce(client, 'aborted', 1, work, options);
+    },
     claim: (options) =>
       sdk.claim(client, '/aborted', Object.assign(Object.create({ signal: options.signal }) as object, { keepMs: 1 })),
     add: (options) => new sdk.Counter(client, '/aborted').add(1, options),

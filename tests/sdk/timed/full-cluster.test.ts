@@ -1,0 +1,20 @@
+import { runOnce, type Client } from '@zkl/client-sdk';
+import { expect, vi } from 'vitest';
+import { timedTests } from './timed-test.js';
+
+const it = timedTests({ limits: { dataBytesMax: 1 << 20 } });
+const KEEP = { keepMs: 60_000 };
+
+async function fill(client: Client): Promise<void> {
+  for (const bytes of [100_000, 10_000, 1_000, 0])
+    while (await client.create('/filler-', new Uint8Array(bytes), { sequential: true }).catch(() => false));
+}
+
+it('runOnce records a slot that began before the cluster was full, and refuses the next', async ({ admin }) => {
+  const [slot, job] = ['ü'.repeat(400), vi.fn()];
+  expect(await runOnce(admin, 'job', slot, () => fill(admin), KEEP)).toMatchObject({ ran: true });
+  await fill(admin);
+  expect(await runOnce(admin, 'job', slot, job, KEEP)).toEqual({ ran: false });
+  await expect(runOnce(admin, 'job', 2, job, KEEP)).rejects.toMatchObject({ code: 'MEMORY_FULL' });
+  expect(job).not.toHaveBeenCalled();
+});
