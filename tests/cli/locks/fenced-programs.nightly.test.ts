@@ -119,3 +119,26 @@ test('a background process that the command left behind does not outlive a kille
   first.kill('SIGKILL');
   await expect.poll(() => alive(pids)).toBe(0);
 });
+
+test.each([
+  ['10m', 'SIGTERM', 3, 0],
+  ['100ms', 'SIGTERM', 600, 9],
+  ['10m', 'SIGINT', 600, 9],
+] as const)('lock --grace %s, %s and a command of %i s exit with %i', async (grace, signal, seconds, code) => {
+  const script = `trap 'kill $!; exit 9' TERM INT; sleep ${seconds} & echo working >&2; wait`;
+  await using held = startZkl([
+    'lock',
+    '/grace',
+    '--grace',
+    grace,
+    '--folder',
+    cluster.folder,
+    '--',
+    'sh',
+    '-c',
+    script,
+  ]);
+  await expect.poll(() => held.stderr(), { timeout: 30_000 }).toContain('working');
+  held.kill(signal);
+  expect(await held.ended).toBe(code);
+});

@@ -102,6 +102,18 @@ test.each([0, 9])('after SIGTERM, exit code %i is no success and uses up no atte
   expect(await untilRun(name, 'succeeded')).toMatchObject({ scheduledAt: runs[0]!.scheduledAt, attempts: 1 });
 });
 
+test.each([
+  ['finishes', '10m', 'sleep 3', { outcome: 'succeeded', attempts: 1 }],
+  ['outlasts', '100ms', 'sleep 600', { outcome: 'waiting', attempts: 0 }],
+])('a program that %s its --grace of %s', async (name, grace, work, run) => {
+  const old = await start(name, `trap 'exit 0' TERM; echo working; ${work} & wait`, ['--grace', grace]);
+  await jobs.runNow(name);
+  await untilPrinted(old, 'working');
+  old.kill('SIGTERM');
+  expect(await old.ended).toBe(0);
+  expect((await jobs.get(name)).runs).toMatchObject([run]);
+});
+
 test('a program that outlasts SIGTERM is killed when its lock is lost', async () => {
   const instance = await start('lost', `trap 'echo ignored' TERM; echo working; while :; do sleep 1; done`, []);
   await jobs.runNow('lost');

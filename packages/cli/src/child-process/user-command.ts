@@ -29,8 +29,16 @@ export interface UserCommandOptions {
   readonly variables: Readonly<Record<string, string | undefined>>;
   /** The command's standard input. Default: inherited, or empty in the shell. */
   readonly input?: Uint8Array | string | undefined;
+  /** Holds a SIGTERM back for this long, so that the command can finish undisturbed. */
+  readonly graceMs?: number | undefined;
   /** Called once the command has been spawned. */
   readonly onStart?: (command: GuardedCommand) => void;
+}
+
+/** How a user's command has ended. */
+export interface UserCommandEnd extends CommandEnd {
+  /** A SIGTERM was held back, and the command has ended without getting a termination signal. */
+  readonly isWithinGrace: boolean;
 }
 
 /**
@@ -40,8 +48,8 @@ export interface UserCommandOptions {
  *
  * @throws CommandError `COMMAND_NOT_STARTED`
  */
-export async function runUserCommand(words: readonly string[], options: UserCommandOptions): Promise<CommandEnd> {
-  const { output, interruptions, signal, isInShell } = options;
+export async function runUserCommand(words: readonly string[], options: UserCommandOptions): Promise<UserCommandEnd> {
+  const { output, interruptions, signal, isInShell, graceMs } = options;
   // A separate process session identifies the command's descendants most reliably. But it has no
   // controlling terminal, so a command that inherits the terminal stays in our session and group.
   // On Windows, a detached command would lose the console, and would outlive a killed `zkl`.
@@ -50,7 +58,16 @@ export async function runUserCommand(words: readonly string[], options: UserComm
   // result of `main` replaces it.
   process.exitCode = EXIT_FAILED;
   const command = start(words, options, hasGroup);
-  const relay = (name: NodeJS.Signals): void => command.kill(name, !hasGroup && BY_TERMINAL.has(name));
+  let grace: NodeJS.Timeout | undefined;
+  let isSignalled = signal.aborted;
+  const forward = (name: NodeJS.Signals): void => {
+    isSignalled = true;
+    command.kill(name, !hasGroup && BY_TERMINAL.has(name));
+  };
+  const relay = (name: NodeJS.Signals): void => {
+    if (name !== 'SIGTERM' || graceMs === undefined || isSignalled) forward(name);
+    else grace ??= setTimeout(forward, graceMs, name);
+  };
   const onInterrupt = (): void => command.kill('SIGINT');
   const stopRelaying = interruptions?.relayTo(relay);
   if (interruptions === undefined) signal.addEventListener('abort', onInterrupt, { once: true });
@@ -67,11 +84,12 @@ export async function runUserCommand(words: readonly string[], options: UserComm
     const end = await ended;
     // A daemon may keep the output pipe open, so limit the wait for `close`.
     if (command.child.stdout) await Promise.race([closed, delay(LAST_OUTPUT_MS)]);
-    return end;
+    return { ...end, isWithinGrace: grace !== undefined && !isSignalled };
   } catch (error) {
     throw notStarted(words, error);
   } finally {
     stopRelaying?.();
+    clearTimeout(grace);
     signal.removeEventListener('abort', onInterrupt);
   }
 }

@@ -99,9 +99,7 @@ export class Connection implements AsyncDisposable {
    *
    * @throws UsageError as `client` does.
    */
-  async another(
-    options: Pick<NodeClientOptions, 'messageBytesMax' | 'drainTimeoutMs' | 'logger'> = {},
-  ): Promise<Client> {
+  async another(options: Pick<NodeClientOptions, 'messageBytesMax' | 'logger'> = {}): Promise<Client> {
     const { server, timeoutMs } = this.settings;
     const target = await this.#target();
     if (server !== undefined) await requireMember(target, server, timeoutMs);

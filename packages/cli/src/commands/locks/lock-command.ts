@@ -11,7 +11,7 @@ import { type CommandSpec, defineCommand, type OptionSpec } from '../../framewor
 import type { OptionValues } from '../../framework/option-values.js';
 import { type Context, timed } from '../../framework/context.js';
 import { announceWait } from './waiting-notice.js';
-import { applyQuiet, FENCING_TOKEN_VARIABLE, quietOption, runHeld, withCause } from './run-fenced.js';
+import { applyQuiet, FENCING_TOKEN_VARIABLE, graceOption, quietOption, runHeld, withCause } from './run-fenced.js';
 import { duration, integerIn } from '../../framework/arguments/option-parsers.js';
 import { aborted, acrossSessions, sessionTimeoutOption, useSession } from '../../framework/command-session.js';
 
@@ -27,6 +27,7 @@ const lockOptions = [
     summary: 'exit with this code if --wait gives up because the lock is taken (default: 1)',
     parse: integerIn('--conflict-exit-code', 0, 255),
   },
+  graceOption,
   quietOption,
   sessionTimeoutOption,
 ] as const satisfies readonly OptionSpec[];
@@ -66,7 +67,7 @@ export const lockCommand: CommandSpec = defineCommand({
     const { result: holding, elapsedMs } = await timed(() => acquire(context, path, options));
     if (holding === undefined) return reportTaken(context.output, path, options);
     showHolding(context.output, 'lock', path, holding, elapsedMs, command.length > 0);
-    return command.length > 0 ? runHeld(context, command, holding) : hold(context, path, holding);
+    return command.length > 0 ? runHeld(context, command, holding, options.grace) : hold(context, path, holding);
   },
 });
 

@@ -3,10 +3,11 @@ import type { Holding } from '@zkl/client-sdk/recipes/lock';
 import { CommandError } from '../../output/explain-error.js';
 import { showError } from '../../output/show-error.js';
 import type { OptionSpec } from '../../framework/command.js';
+import { duration } from '../../framework/arguments/option-parsers.js';
 import type { OptionValues } from '../../framework/option-values.js';
 import type { Context } from '../../framework/context.js';
-import type { CommandEnd, GuardedCommand } from '../../child-process/guarded-command.js';
-import { runUserCommand, type UserCommandOptions } from '../../child-process/user-command.js';
+import type { GuardedCommand } from '../../child-process/guarded-command.js';
+import { runUserCommand, type UserCommandEnd, type UserCommandOptions } from '../../child-process/user-command.js';
 
 /** The environment variable that passes the fencing token to a command, as a decimal number. */
 export const FENCING_TOKEN_VARIABLE = 'ZKL_FENCING_TOKEN';
@@ -15,6 +16,13 @@ export const FENCING_TOKEN_VARIABLE = 'ZKL_FENCING_TOKEN';
 export const quietOption = {
   flags: '-q, --quiet',
   summary: "omit zkl's informational lines; errors and --json are not affected",
+} as const satisfies OptionSpec;
+
+/** The `--grace` option of `lock` and `schedule`. */
+export const graceOption = {
+  flags: '--grace <duration>',
+  summary: 'after SIGTERM, let the command run for this long before forwarding it (default: forward at once)',
+  parse: duration('--grace', 12 * 3_600_000, 0),
 } as const satisfies OptionSpec;
 
 /** Returns the context with a quiet output if `--quiet` was given. */
@@ -40,9 +48,10 @@ export async function runHeld(
   context: Context,
   words: readonly string[],
   holding: Pick<Holding, 'token' | 'signal' | 'release'>,
+  graceMs?: number,
 ): Promise<number> {
   try {
-    const { code, isKilled } = await runFenced(context, words, holding, { abortText: LOST });
+    const { code, isKilled } = await runFenced(context, words, holding, { abortText: LOST, termGraceMs: graceMs });
     if (holding.signal.aborted)
       throw new CommandError(
         'HOLD_LOST',
@@ -63,6 +72,7 @@ interface FencedOptions {
   /** What an abort of the holder's signal means, for messages. */
   readonly abortText: string;
   readonly variables?: UserCommandOptions['variables'];
+  readonly termGraceMs?: UserCommandOptions['graceMs'];
   /** For a holder whose signal can be aborted by a cancellation, while it keeps the lock. */
   readonly grace?: {
     /** The time from SIGTERM to SIGKILL. */
@@ -85,8 +95,8 @@ export async function runFenced(
   { output, signal, interruptions, shell }: Context,
   words: readonly string[],
   holding: Pick<Holding, 'token' | 'signal'>,
-  { abortText, variables, grace }: FencedOptions,
-): Promise<CommandEnd & { readonly isKilled: boolean }> {
+  { abortText, variables, termGraceMs, grace }: FencedOptions,
+): Promise<UserCommandEnd & { readonly isKilled: boolean }> {
   let command: GuardedCommand | undefined;
   let survivors: readonly number[] = [];
   const onLost = (): void => {
@@ -111,15 +121,15 @@ export async function runFenced(
   };
   holding.signal.addEventListener('abort', onAbort, { once: true });
   try {
-    const { code, by } = await runUserCommand(words, {
-      ...{ output, signal, interruptions, isInShell: shell !== undefined },
+    const end = await runUserCommand(words, {
+      ...{ output, signal, interruptions, isInShell: shell !== undefined, graceMs: termGraceMs },
       variables: { ...variables, [FENCING_TOKEN_VARIABLE]: String(holding.token) },
       onStart: (started) => {
         command = started;
         if (holding.signal.aborted) onLost();
       },
     });
-    return { code, by, isKilled: by === 'SIGKILL' && survivors.length === 0 };
+    return { ...end, isKilled: end.by === 'SIGKILL' && survivors.length === 0 };
   } finally {
     holding.signal.removeEventListener('abort', onAbort);
     clearInterval(timer);

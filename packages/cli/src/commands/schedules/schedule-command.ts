@@ -11,17 +11,14 @@ import { aborted, sessionTimeoutOption } from '../../framework/command-session.j
 import { escapeName } from '../../output/format-value.js';
 import { UsageError } from '../../output/explain-error.js';
 import type { Output } from '../../output/output.js';
-import { applyQuiet, FENCING_TOKEN_VARIABLE, quietOption, runFenced } from '../locks/run-fenced.js';
+import { applyQuiet, FENCING_TOKEN_VARIABLE, graceOption, quietOption, runFenced } from '../locks/run-fenced.js';
 import { pathOption } from './schedules-commands.js';
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 
-/**
- * The client's maximum. Half of it after a termination signal, the run's signal is aborted, which
- * kills the command. Until then, the command decides when to exit, as under `lock`.
- */
-const DRAIN_TIMEOUT_MS = HOUR_MS;
+/** The command is killed this long after it got a termination signal. */
+const EXIT_MS = HOUR_MS / 2;
 
 /** As long as `docker stop` waits, and well within the 30 s that `schedules cancel` waits. */
 const CANCEL_GRACE_MS = 10_000;
@@ -52,6 +49,7 @@ const scheduleOptions = [
     summary: 'kill the command after this time, as a failed attempt (default: never)',
     parse: duration('--run-timeout', 24 * DAY_MS),
   },
+  graceOption,
   pathOption,
   quietOption,
   sessionTimeoutOption,
@@ -67,7 +65,7 @@ export const scheduleCommand: CommandSpec = defineCommand({
     'and a missed or interrupted run is made up. An exit code other than 0 is a failed attempt. ' +
     'The command receives ZKL_SCHEDULED_AT, ZKL_LAST_SUCCESS_AT, ZKL_ATTEMPT and ' +
     `${FENCING_TOKEN_VARIABLE}. A termination signal is forwarded to it, and the run is then ` +
-    'repeated without using up an attempt. See docs/scheduled-jobs.md.',
+    'repeated without using up an attempt, unless it finishes within --grace. See docs/scheduled-jobs.md.',
   examples: [
     "schedule backup --cron '0 3 * * *' -- ./backup.sh",
     'schedule report --cron @daily --time-zone Europe/Berlin -- ./report.sh',
@@ -79,10 +77,10 @@ export const scheduleCommand: CommandSpec = defineCommand({
     const { connection, output, signal } = context;
     const settings = toScheduleOptions(options);
     requireProgram(words[0] ?? '');
-    await using client = await connection.another({ drainTimeoutMs: DRAIN_TIMEOUT_MS, logger: loggerOf(output, name) });
-    await using job = schedule(client, name, settings, (run) => runAttempt(context, name, words, run));
+    await using client = await connection.another({ logger: loggerOf(output, name) });
+    await using job = schedule(client, name, settings, (run) => runAttempt(context, name, words, run, options.grace));
     // The job must be closing before the command exits, or that exit would use up an attempt.
-    onAbort(signal, () => void job.close());
+    onAbort(signal, () => void job.close({ graceMs: (options.grace ?? 0) + EXIT_MS }));
     try {
       await job.ready;
     } catch (error) {
@@ -127,7 +125,13 @@ function loggerOf(output: Output, name: string): ClientLogger {
 }
 
 /** Rejects unless the command has run to its end, and has exited with 0. */
-async function runAttempt(context: Context, name: string, words: readonly string[], run: ScheduledRun): Promise<void> {
+async function runAttempt(
+  context: Context,
+  name: string,
+  words: readonly string[],
+  run: ScheduledRun,
+  termGraceMs: number | undefined,
+): Promise<void> {
   const { output } = context;
   const { attempt } = run;
   const [program] = words;
@@ -144,10 +148,15 @@ async function runAttempt(context: Context, name: string, words: readonly string
   };
   const grace = { ms: CANCEL_GRACE_MS, isLost: () => hasEnded(run) };
   report('started');
-  const { code, by } = await runFenced(context, words, run, { abortText: 'the run was aborted', variables, grace });
+  const { code, by, isWithinGrace } = await runFenced(context, words, run, {
+    abortText: 'the run was aborted',
+    variables,
+    termGraceMs,
+    grace,
+  });
   run.signal.throwIfAborted();
   // Many programs exit with 0 when a signal makes them stop early.
-  if (context.signal.aborted) throw new Error(`${program} was interrupted`);
+  if (context.signal.aborted && !isWithinGrace) throw new Error(`${program} was interrupted`);
   if (code !== 0)
     throw new Error(`${program} ${by === undefined ? `exited with code ${code}` : `was killed by ${by}`}`);
   report('finished');
