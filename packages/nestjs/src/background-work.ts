@@ -1,3 +1,4 @@
+import { setTimeout as delay } from 'node:timers/promises';
 import type { OnApplicationBootstrap, OnModuleDestroy } from '@nestjs/common';
 import type { DiscoveryService, ModuleRef } from '@nestjs/core';
 import { schedule, type Client, type ScheduledJob } from '@zkl/client-sdk';
@@ -9,6 +10,8 @@ import { nameOf, Providers, type Decorated } from './provider-discovery.js';
 import { reportUnfinishedStart } from './stalled-startup-warning.js';
 import { LEADERSHIP } from './while-leading.js';
 
+const GRACE_POLL_MS = 50;
+
 /**
  * Runs the `@Scheduled` and `@WhileLeading` methods, from the end of the start until the shutdown
  * begins. They stop before the client does, while their providers still work.
@@ -18,18 +21,27 @@ export class BackgroundWork implements OnApplicationBootstrap, OnModuleDestroy {
   readonly #discovery: DiscoveryService;
   readonly #moduleRef: ModuleRef;
   readonly #cronJobs: boolean | undefined;
+  readonly #graceMs: number | undefined;
   readonly #leaderships: Leaderships;
   /** Limits the wait for the jobs, which `ScheduledJob.close` does not. */
   readonly #drain: Drain;
   readonly #jobs = new Map<ScheduledJob, string>();
-  #stopped: Promise<void> | undefined;
+  #stopped: Promise<unknown> | undefined;
+  #stoppedAtMs = Infinity;
   #cancelReport: (() => void) | undefined;
 
-  constructor(client: Client, discovery: DiscoveryService, moduleRef: ModuleRef, cronJobs: boolean | undefined) {
+  constructor(
+    client: Client,
+    discovery: DiscoveryService,
+    moduleRef: ModuleRef,
+    cronJobs: boolean | undefined,
+    graceMs?: number,
+  ) {
     this.#client = client;
     this.#discovery = discovery;
     this.#moduleRef = moduleRef;
     this.#cronJobs = cronJobs;
+    this.#graceMs = graceMs;
     this.#leaderships = new Leaderships(client);
     this.#drain = new Drain(diagnosticsOf(client), drainOf(client).timeoutMs);
   }
@@ -37,6 +49,12 @@ export class BackgroundWork implements OnApplicationBootstrap, OnModuleDestroy {
   /** Aborted with `CLIENT_CLOSED` when the application begins to shut down. */
   get stopping(): AbortSignal {
     return this.#drain.closing;
+  }
+
+  /** What is left of the grace period, which begins with the shutdown. Undefined without one. */
+  get graceLeftMs(): number | undefined {
+    const usedMs = Math.max(0, Math.floor(performance.now() - this.#stoppedAtMs));
+    return this.#graceMs === undefined ? undefined : Math.max(0, this.#graceMs - usedMs);
   }
 
   onApplicationBootstrap(): void {
@@ -88,13 +106,26 @@ export class BackgroundWork implements OnApplicationBootstrap, OnModuleDestroy {
   }
 
   /** Starts no more work, and resolves when the running jobs have finished or are overdue. */
-  #stop(): Promise<void> {
+  #stop(): Promise<unknown> {
     this.#cancelReport?.();
     if (this.#stopped !== undefined) return this.#stopped;
+    this.#stoppedAtMs = performance.now();
+    const graceMs = this.#graceMs;
     for (const [job, name] of this.#jobs)
-      void new Work(this.#drain, { name: `The job ${name}` }).run(() => job.close());
-    this.#stopped = this.#drain.close();
+      void new Work(this.#drain, { name: `The job ${name}` }).run(() => job.close({ graceMs }));
+    this.#stopped = Promise.all([this.#drain.close(undefined, graceMs), this.#untilFunctionsEnd()]);
     void this.#leaderships.close();
     return this.#stopped;
+  }
+
+  /**
+   * Spends the grace period on the functions that run now, because they need their providers. Later
+   * ones do not count: Nest accepts requests until the providers are destroyed.
+   */
+  async #untilFunctionsEnd(): Promise<void> {
+    const drain = drainOf(this.#client);
+    const callers = drain.enclosing();
+    const running = [...drain.tasks].filter((task) => !task.isOpenEnded && !callers.includes(task));
+    while ((this.graceLeftMs ?? 0) > 0 && running.some((task) => drain.tasks.has(task))) await delay(GRACE_POLL_MS);
   }
 }

@@ -8,7 +8,7 @@ const PROBE_INTERVAL_MS = 1_000;
  * shutdown begins: Nest closes the client only after its HTTP server, which would wait forever for
  * a request in `withLock` or `liveValue`. Resolves when the client is closed, by whomever.
  */
-export async function closeIfUnreachable(client: Client): Promise<void> {
+export async function closeIfUnreachable(client: Client, close: () => Promise<void>): Promise<void> {
   const isClosed = (): boolean => client.state === 'closed';
   while (!isClosed()) {
     await delay(PROBE_INTERVAL_MS, undefined, { ref: false });
@@ -16,7 +16,7 @@ export async function closeIfUnreachable(client: Client): Promise<void> {
       if (!isClosed()) await client.exists('/');
     } catch {
       // A refusal, such as NO_AUTH, is a response.
-      if (client.state !== 'connected') return client.close();
+      if (client.state !== 'connected') return close();
     }
   }
 }

@@ -13,7 +13,7 @@ import { LEADERSHIP } from './while-leading.js';
 /** Work that runs only while the whole application does. */
 interface Service {
   start(): void;
-  stop(): Promise<void>;
+  stop(): Promise<unknown>;
   /** Gets the providers of modules that were loaded too late for `start`, and may refuse them. */
   checkLazy(providers: Providers): void;
 }

@@ -13,8 +13,11 @@ import {
 } from '@zkl/client-sdk/internal';
 import { joinSignals, onAbort } from '@zkl/client-sdk/internal/signals';
 import { withLock, type Held, type WithLockOptions } from '@zkl/client-sdk/recipes/with-lock';
+import type { BackgroundWork } from './background-work.js';
 import { closeIfUnreachable } from './close-if-unreachable.js';
 import { LockWaits } from './shutdown-lock-waits.js';
+
+type Shutdown = Pick<BackgroundWork, 'stopping' | 'graceLeftMs'>;
 
 /** A lock that is held. */
 interface Lock {
@@ -55,17 +58,21 @@ export class LockedCalls implements OnApplicationShutdown {
   /** Drains only these calls, for a client that the application closes itself. */
   readonly #drain: Drain;
   readonly #waits: LockWaits | undefined;
+  readonly #shutdown: Shutdown | undefined;
 
-  /** @param stopping - Aborted when the application begins to shut down. */
-  constructor(client: Client, isOwn: boolean, stopping?: AbortSignal) {
+  constructor(client: Client, isOwn: boolean, shutdown?: Shutdown) {
+    const stopping = shutdown?.stopping;
+    this.#shutdown = shutdown;
     this.#waits = stopping && new LockWaits(client, stopping);
     this.#ownClient = isOwn ? client : undefined;
     this.#drain = new Drain(diagnosticsOf(client), drainOf(client).timeoutMs);
-    if (isOwn && stopping !== undefined) onAbort(stopping, () => void closeIfUnreachable(client));
+    if (isOwn && stopping !== undefined)
+      onAbort(stopping, () => void closeIfUnreachable(client, () => this.onApplicationShutdown()));
   }
 
   onApplicationShutdown(): Promise<void> {
-    return (this.#ownClient ?? this.#drain).close();
+    const graceMs = this.#shutdown?.graceLeftMs;
+    return this.#ownClient?.close({ graceMs }) ?? this.#drain.close(undefined, graceMs);
   }
 
   /** Runs `method` under the lock. If an enclosing call holds the lock, it is re-entered. */

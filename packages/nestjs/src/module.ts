@@ -7,7 +7,7 @@ import { ClusterHealth } from './health.js';
 import { KeepAlive } from './end-http-keep-alive.js';
 import { LifecycleModule } from './lifecycle.js';
 import { LockedCalls } from './locked-calls.js';
-import { clientFor, configurable, cronJobsOf, hasClient, type ZklModuleOptions } from './options.js';
+import { clientFor, configurable, cronJobsOf, graceOf, hasClient, type ZklModuleOptions } from './options.js';
 import { checkSetupArguments } from '@zkl/client-sdk/internal';
 
 /**
@@ -42,13 +42,13 @@ Module({
       provide: BackgroundWork,
       inject: [options, ZKL_CLIENT, DiscoveryService, ModuleRef],
       useFactory: (given: ZklModuleOptions, client: Client, discovery: DiscoveryService, moduleRef: ModuleRef) =>
-        new BackgroundWork(client, discovery, moduleRef, cronJobsOf(given)),
+        new BackgroundWork(client, discovery, moduleRef, cronJobsOf(given), graceOf(given)),
     },
     {
       provide: LockedCalls,
       inject: [options, ZKL_CLIENT, BackgroundWork],
-      useFactory: (given: ZklModuleOptions, client: Client, { stopping }: BackgroundWork) =>
-        new LockedCalls(client, !hasClient(given), stopping),
+      useFactory: (given: ZklModuleOptions, client: Client, shutdown: BackgroundWork) =>
+        new LockedCalls(client, !hasClient(given), shutdown),
     },
     {
       provide: KeepAlive,

@@ -40,3 +40,8 @@ it('the module refuses text as cronJobs', async () => {
   const module = ZklModule.forRoot({ endpoints: ['127.0.0.1:1'], cronJobs: 'false' as never });
   await expect(timeoutOf(module)).rejects.toThrow("Invalid cronJobs for ZklModule: 'false'");
 });
+
+it('the module refuses text as graceMs', async () => {
+  const module = ZklModule.forRoot({ endpoints: ['127.0.0.1:1'], graceMs: '5' as never });
+  await expect(timeoutOf(module)).rejects.toThrow('Invalid graceMs: "5"');
+});

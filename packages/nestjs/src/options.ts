@@ -1,7 +1,7 @@
 import { inspect } from 'node:util';
 import { ConfigurableModuleBuilder, Logger, type ConfigurableModuleHost } from '@nestjs/common';
 import { createClient, type Client, type NodeClientOptions } from '@zkl/client-sdk';
-import { checkAdapter, parseEndpoints } from '@zkl/client-sdk/internal';
+import { checkAdapter, graceMsOf, parseEndpoints } from '@zkl/client-sdk/internal';
 import manifest from '../package.json' with { type: 'json' };
 
 /**
@@ -14,6 +14,11 @@ export type ZklModuleOptions =
   | ((NodeClientOptions | Omit<NodeClientOptions, 'endpoints'> | { readonly client: Client }) & {
       /** Whether this process runs `@Scheduled` jobs, as in `ScheduleModule`. Default: true. */
       readonly cronJobs?: boolean | undefined;
+      /**
+       * How long a shutdown lets running jobs and lock holders continue, in milliseconds, as in
+       * `client.close({ graceMs })`. Nest destroys no provider while they use this time.
+       */
+      readonly graceMs?: number | undefined;
     });
 
 /**
@@ -35,7 +40,7 @@ export function clientFor(given: ZklModuleOptions): Client {
   const options = (typeof given === 'string' ? parseEndpoints(given) : given) as NodeClientOptions;
   // `createClient` reports any other value, such as the undefined of a missing variable.
   if (!isRecord(options)) return createClient(options);
-  const { cronJobs: _, ...rest }: NodeClientOptions & { readonly cronJobs?: unknown } = options;
+  const { cronJobs: _, graceMs: __, ...rest }: NodeClientOptions & { cronJobs?: unknown; graceMs?: unknown } = options;
   return createClient({ ...rest, logger: options.logger ?? new Logger('ZklModule') });
 }
 
@@ -44,6 +49,11 @@ export function cronJobsOf(given: ZklModuleOptions): boolean | undefined {
   const cronJobs: unknown = isRecord(given) ? given.cronJobs : undefined;
   if (cronJobs === undefined || typeof cronJobs === 'boolean') return cronJobs;
   throw new TypeError(`Invalid cronJobs for ZklModule: ${inspect(cronJobs)}. Pass true or false`);
+}
+
+/** @throws {@link BadArgumentsError} if the option is invalid. */
+export function graceOf(given: ZklModuleOptions): number | undefined {
+  return isRecord(given) ? graceMsOf({ graceMs: given.graceMs }) : undefined;
 }
 
 function isRecord(value: unknown): value is object {

@@ -4,11 +4,11 @@ import { createServer, get, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { Injectable, Module, type ModuleMetadata } from '@nestjs/common';
 import { HttpAdapterHost, NestFactory } from '@nestjs/core';
-import { Schedules, withLock, type Client } from '@zkl/client-sdk';
+import { Schedules, withLock, type Client, type ScheduledRun } from '@zkl/client-sdk';
 import { startTestCluster, type TestCluster } from '@zkl/testing';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { ZKL_CLIENT } from './client-injection.js';
-import { Locked, OnlyOne, Scheduled, WhileLeading, ZklModule, type ZklModuleOptions } from './index.js';
+import { currentLock, Locked, OnlyOne, Scheduled, WhileLeading, ZklModule, type ZklModuleOptions } from './index.js';
 
 const RARELY = '0 0 29 2 *';
 let cluster: TestCluster;
@@ -250,4 +250,61 @@ it('ends a keep-alive connection that is still in use', async () => {
   const after = await connectionHeader();
   server.close();
   expect([before, after]).toEqual(['keep-alive', 'close']);
+});
+
+it('with graceMs, destroys no provider until running jobs and lock holders have finished', async () => {
+  const [forJob, forLock, destroyed] = [gate(), gate(), vi.fn()];
+  const signals: AbortSignal[] = [];
+  @Injectable()
+  class Tasks {
+    @Scheduled(RARELY, { name: 'long' })
+    async job({ signal }: ScheduledRun): Promise<void> {
+      signals.push(signal);
+      await forJob.pass();
+    }
+
+    @Locked('long')
+    async locked(): Promise<void> {
+      signals.push(currentLock()!.signal);
+      await forLock.pass();
+    }
+
+    onModuleDestroy = destroyed;
+  }
+  const shared = cluster.client({ timeoutMs: 60_000, drainTimeoutMs: 0 });
+  const app = await start({ client: shared, graceMs: 600_000 }, { providers: [Tasks] });
+  const call = app.get(Tasks).locked();
+  await runNow('long');
+  await expect.poll(() => signals).toHaveLength(2);
+  const closed = app.close();
+  await expect.poll(async () => (await client.get('/schedules/long')).text()).toContain('isStopping');
+  forJob.open();
+  await expect.poll(async () => (await new Schedules(client).get('long')).instances).toEqual([]);
+  expect([destroyed.mock.calls, signals[1]!.aborted]).toEqual([[], false]);
+  forLock.open();
+  await Promise.all([call, closed]);
+  expect((await new Schedules(client).get('long')).runs).toMatchObject([{ outcome: 'succeeded' }]);
+});
+
+it.each([true, false])('a call that starts in the shutdown has the rest of graceMs, own client: %s', async (isOwn) => {
+  const started = gate();
+  let call: Promise<unknown> | undefined;
+  @Injectable()
+  class Tasks {
+    @Locked('late')
+    async locked(): Promise<void> {
+      started.open();
+      await once(currentLock()!.signal, 'abort');
+    }
+  }
+  const request = (): Promise<void> => {
+    call = app.get(Tasks).locked().catch(vi.fn());
+    return started.pass();
+  };
+  const options = isOwn ? { endpoints: cluster.endpoints, timeoutMs: 60_000 } : { client };
+  const app = await start({ ...options, graceMs: 1_000 }, { providers: [Tasks, serverOf(request)] });
+  const startMs = performance.now();
+  await app.close();
+  await call;
+  expect(performance.now() - startMs).toBeGreaterThan(900);
 });

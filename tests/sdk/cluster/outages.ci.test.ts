@@ -119,3 +119,20 @@ describe.concurrent('a cluster outage that is longer than every timeout', () => 
     expect(await Promise.all(standing)).toEqual(['ended', 'ended']);
   });
 });
+
+it('a function keeps its lock when the leader is killed during the grace period', async () => {
+  await using cluster = await Cluster.start(3);
+  await using client = createClient({ endpoints: cluster.endpoints, timeoutMs: PATIENCE_MS, sessionTimeoutMs: 60_000 });
+  const [started, killed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const running = withLock(client, '/lock', async ({ signal }) => {
+    started.resolve();
+    await killed.promise;
+    return withLock(client, '/inner', () => client.create('/result', null, { signal }));
+  });
+  await started.promise;
+  const closed = client.close({ graceMs: 600_000 });
+  await cluster.kill([cluster.leaderId]);
+  killed.resolve();
+  expect(await running).toMatchObject({ path: '/result' });
+  await closed;
+});

@@ -91,6 +91,10 @@ export class Drain {
     return signal.aborted ? undefined : onAbort(signal, () => this.isOverdue && callback());
   }
 
+  get tasks(): ReadonlySet<Task> {
+    return this.#tasks;
+  }
+
   /** Whether no task is running. Handles may be held. */
   get isIdle(): boolean {
     return this.#tasks.size === 0;
