@@ -39,7 +39,7 @@ const express: Framework = {
   dependencies: { ...TYPESCRIPT, '@types/express': '5.0.6', express: '5.3.0', pm2: '7.1.5' },
   job: 'report',
   files: (version) =>
-    compiledProject('module', guideFiles(['server.ts', 'shut-down.ts', 'ecosystem.config.cjs'], version)),
+    compiledProject('module', guideFiles(['server.ts', 'ecosystem.config.cjs'], version)),
   build: [TYPE_CHECK],
   development: ['--watch', 'dist/server.js'],
   onSave: 'restart',

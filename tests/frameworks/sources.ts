@@ -6,7 +6,7 @@ import { blocksOf, readPage } from '../cli/manual/follow-page.js';
 
 export type Files = Readonly<Record<string, string>>;
 
-const GUIDE = (await readPage('docs/frameworks.md')) + (await readPage('docs/shutdown.md'));
+const GUIDE = await readPage('docs/frameworks.md');
 const NEST_README = await readPage('packages/nestjs/README.md');
 
 /** An expression whose time does not come during a test. */
