@@ -38,8 +38,7 @@ const express: Framework = {
   name: 'Express under PM2',
   dependencies: { ...TYPESCRIPT, '@types/express': '5.0.6', express: '5.3.0', pm2: '7.1.5' },
   job: 'report',
-  files: (version) =>
-    compiledProject('module', guideFiles(['server.ts', 'ecosystem.config.cjs'], version)),
+  files: (version) => compiledProject('module', guideFiles(['server.ts', 'ecosystem.config.cjs'], version)),
   build: [TYPE_CHECK],
   development: ['--watch', 'dist/server.js'],
   onSave: 'restart',

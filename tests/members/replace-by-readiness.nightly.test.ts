@@ -1,4 +1,4 @@
-import { createClient } from '@zkl/client-sdk';
+import { createClient, withLock } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { sample } from '@zkl/dev-tools/sample';
 import { expect, test } from 'vitest';
@@ -52,6 +52,15 @@ test.each([3, 5])(
     const locks = await Promise.all(
       idle.map(async (client, at) => new Lock(await client.session(), `/idle-${at}`).acquire()),
     );
+    // A third spends the whole replacement in the grace period of its shutdown.
+    const [draining, replaced] = [cleanup.use(createClient({ endpoints })), Promise.withResolvers<void>()];
+    cleanup.add(() => replaced.resolve());
+    const task = withLock(draining, '/task', async ({ signal }) => {
+      void draining.close({ graceMs: 3_600_000 });
+      await replaced.promise;
+      await draining.create('/result', null, { signal });
+    });
+    await until(() => draining.state === 'closed');
     const clients = await Clients.start({ createClient, Lock }, endpoints, { count: 3, rate: WRITES_PER_SECOND });
     cleanup.add(() => clients.close());
 
@@ -65,6 +74,8 @@ test.each([3, 5])(
       expect(await server.ended).toBe(0);
     }
 
+    replaced.resolve();
+    await task;
     const report = await clients.finish();
     expect(report).toMatchObject({ faults: [], resets: 0 });
     expect(report.writes).toBeGreaterThan(WRITES_PER_SECOND);
