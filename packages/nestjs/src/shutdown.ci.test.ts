@@ -301,7 +301,8 @@ it.each([true, false])('a call that starts in the shutdown has the rest of grace
     call = app.get(Tasks).locked().catch(vi.fn());
     return started.pass();
   };
-  const options = isOwn ? { endpoints: cluster.endpoints, timeoutMs: 60_000 } : { client };
+  const connect = () => cluster.network.connect(cluster.network.addClient(), cluster.endpoints[0]!);
+  const options = isOwn ? { endpoints: cluster.endpoints, connect, timeoutMs: 60_000 } : { client };
   const app = await start({ ...options, graceMs: 1_000 }, { providers: [Tasks, serverOf(request)] });
   const startMs = performance.now();
   await app.close();

@@ -99,7 +99,7 @@ export type Scenario = (sim: Simulation) => Promise<void>;
 export interface SimulatedProcess {
   /** The name that was given to {@link Simulation.process}. */
   readonly name: string;
-  /** Aborted by a deploy, like SIGTERM. The process ends when `main` does, or after `killAfterMs`. */
+  /** Aborted by a deploy, like SIGTERM. The process ends with `main`, or after `killAfterMs`. */
   readonly signal: AbortSignal;
   /**
    * Creates a client of the simulated cluster. `createClient` does the same inside the process, and

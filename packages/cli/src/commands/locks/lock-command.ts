@@ -63,6 +63,8 @@ export const lockCommand: CommandSpec = defineCommand({
         '--conflict-exit-code has no effect without --wait',
         'Add --wait 0 to skip a lock that is taken.',
       );
+    if (options.grace !== undefined && command.length === 0)
+      throw new UsageError('--grace has no effect without a command', 'Add the command after --, or omit --grace.');
     if (context.shell?.jobs.isFull) throw new CommandError('TOO_MANY_JOBS', `${JOBS_MAX} jobs are already running`);
     const { result: holding, elapsedMs } = await timed(() => acquire(context, path, options));
     if (holding === undefined) return reportTaken(context.output, path, options);

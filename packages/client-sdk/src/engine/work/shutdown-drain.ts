@@ -75,7 +75,7 @@ export class Drain {
     return this.#closing.signal;
   }
 
-  /** Aborted with `CLIENT_CLOSED` at the end of the grace period. Without one, `close` does that. */
+  /** Aborted with `CLIENT_CLOSED` when the grace period ends, or by a `close` without one. */
   get graceOver(): AbortSignal {
     return this.#graceOver.signal;
   }
