@@ -254,19 +254,18 @@ it('ends a keep-alive connection that is still in use', async () => {
 
 it('with graceMs, destroys no provider until running jobs and lock holders have finished', async () => {
   const [forJob, forLock, destroyed] = [gate(), gate(), vi.fn()];
-  const signals: AbortSignal[] = [];
   @Injectable()
   class Tasks {
     @Scheduled(RARELY, { name: 'long' })
     async job({ signal }: ScheduledRun): Promise<void> {
-      signals.push(signal);
       await forJob.pass();
+      signal.throwIfAborted();
     }
 
     @Locked('long')
     async locked(): Promise<void> {
-      signals.push(currentLock()!.signal);
       await forLock.pass();
+      currentLock()!.signal.throwIfAborted();
     }
 
     onModuleDestroy = destroyed;
@@ -275,12 +274,12 @@ it('with graceMs, destroys no provider until running jobs and lock holders have 
   const app = await start({ client: shared, graceMs: 600_000 }, { providers: [Tasks] });
   const call = app.get(Tasks).locked();
   await runNow('long');
-  await expect.poll(() => signals).toHaveLength(2);
+  for (const { pass } of [forJob, forLock]) await expect.poll(() => pass).toHaveBeenCalled();
   const closed = app.close();
   await expect.poll(async () => (await client.get('/schedules/long')).text()).toContain('isStopping');
   forJob.open();
   await expect.poll(async () => (await new Schedules(client).get('long')).instances).toEqual([]);
-  expect([destroyed.mock.calls, signals[1]!.aborted]).toEqual([[], false]);
+  expect(destroyed).not.toHaveBeenCalled();
   forLock.open();
   await Promise.all([call, closed]);
   expect((await new Schedules(client).get('long')).runs).toMatchObject([{ outcome: 'succeeded' }]);
