@@ -211,8 +211,8 @@ export class Contender implements OwnZnode {
     const { parentPath, holder } = this.#options;
     const leave = (handover: HandoverOptions | undefined): Promise<void> =>
       handover ? handOver(this.#session, parentPath, () => this.leave(), handover) : this.leave();
-    if (holder === 'function') stop ??= drainOf(this.#session).workSignal();
-    const holding = new SessionHolding(this.#session, this.czxid, leave, follow, stop);
+    const shutdown = stop ?? drainOf(this.#session).workSignal(holder === 'function' ? 'function' : 'open-ended');
+    const holding = new SessionHolding(this.#session, this.czxid, leave, follow, shutdown);
     if (holder !== undefined) holding.onStop(trackHolder(this.#session, parentPath, holder));
     if (holder === 'handle') holding.asHandle(parentPath);
     return observedHolding(this.#session, parentPath, holding);
