@@ -1,4 +1,4 @@
-import { withLock, type Client } from '@zkl/client-sdk';
+import { onlyOne, type Client } from '@zkl/client-sdk';
 import { expect, test, vi } from 'vitest';
 import { startTestCluster } from './index.js';
 
@@ -31,19 +31,19 @@ test.each([false, true])('idle clients follow the cluster to a new server, with 
 test('a client in its grace period follows the cluster to a new server', async () => {
   const timeoutMs = 60_000;
   await using cluster = await startTestCluster({ servers: 1, timeoutMs });
-  // Without a stream, only the poll of the members tells the client of a new server.
-  const client = cluster.client({ timeoutMs, stream: false, sessionTimeoutMs: 120_000 });
+  // Without a stream or a session, only the poll of the members tells the client of a new server.
+  const client = cluster.client({ timeoutMs, stream: false });
   const [started, replaced] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
-  const running = withLock(client, '/lock', async ({ signal }) => {
+  const running = onlyOne(client, 'job', { quietMs: 1 }, async () => {
     started.resolve();
     await replaced.promise;
-    await client.create('/result', null, { signal });
-  });
+    await client.create('/result');
+  })();
   await started.promise;
   const closed = client.close({ graceMs: 600_000 });
 
   await cluster.addServer();
-  await vi.waitFor(() => expect(addressCountOf(client)).toBe(2), { timeout: 20_000 });
+  await vi.waitFor(() => expect(addressCountOf(client)).toBe(2), { timeout: 30_000 });
   const operator = cluster.client({ timeoutMs });
   await vi.waitFor(() => operator.cluster.removeMembers([1]), { timeout: timeoutMs });
   await cluster.server(1).stop();

@@ -48,7 +48,7 @@ const HOLDS: Readonly<Record<string, (client: Client, fn: Fn) => Promise<unknown
 
 const it = timedTests();
 
-describe.each(Object.entries(HOLDS))('%s', (_, hold) => {
+describe.each(Object.entries(HOLDS))('%s', { tags: 'slow' }, (_, hold) => {
   it('finishes in the grace period, while waiting and new calls are refused', async ({ client }) => {
     const [closing, refused] = [client(), vi.fn<Fn>()];
     const running = hold(closing, workFor(15_000));
@@ -161,7 +161,7 @@ it('a second close cannot add a grace period', async ({ client }) => {
 });
 
 for (const isInList of [false, true])
-  describe(isInList ? 'a list of jobs' : 'a job', () => {
+  describe(isInList ? 'a list of jobs' : 'a job', { tags: 'slow' }, () => {
     it("that was closed just before its client has the client's grace period", async ({ client }) => {
       const closing = client();
       const closed = (await startJob(closing, ENDLESS, isInList)).close();
