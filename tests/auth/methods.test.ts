@@ -46,6 +46,7 @@ const CASES: Readonly<Record<string, readonly [request: object, allowed: string]
   Open: [{ secretHash: new Uint8Array(32), timeoutMs: 120_000 }, 'ops app other writer'],
   KeepAlive: [{}, NOT_WRONG],
   Close: [{}, NOT_WRONG],
+  ReportWaits: [{}, GRANTED],
   Acquire: [{ path: '/top/app/lock', id: 'x'.repeat(22), ttlMs: 120_000 }, 'ops app'],
   Renew: [{}, GRANTED],
   Release: [{}, NOT_WRONG],

@@ -34,7 +34,7 @@ describe.skipIf(!hasChromium)('the pages of locks and sessions', () => {
     await waitInQueue(a, '/locks/ledger');
     const { acquired } = await waitInQueue(b, '/locks/invoices');
     const row = page.locator('.lock', { hasText: '/locks/invoices' });
-    await row.getByText('Deadlock? Its holder waits for ledger').waitFor();
+    await row.getByText('Deadlock? Its holder waits for /locks/ledger').waitFor();
     expect(await row.getByRole('list', { name: 'Holders' }).innerText()).toMatch(
       new RegExp(`billing-1.*fencing token ${held.token}`, 's'),
     );

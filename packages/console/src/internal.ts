@@ -17,5 +17,6 @@ export {
   jobStates,
   lastRunOf,
 } from './texts/job-summary.js';
+export { describeDeadlock, withAllHolders } from './status/deadlocks.js';
 export { describeBacklog } from './texts/semaphore-backlog.js';
 export { shellQuote } from './texts/shell-quote.js';

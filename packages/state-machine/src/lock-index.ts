@@ -20,6 +20,8 @@ export interface LockQuery {
   readonly locksMax: number;
   /** The number of holders, and of waiters, that are listed for each lock. */
   readonly entriesMax: number;
+  /** Replaces `entriesMax` for the holders of a semaphore. */
+  readonly permitsMax?: number;
   /** Whether the caller may read the part of a semaphore that lies outside of `path`. */
   readonly mayRead: (path: string) => boolean;
 }
@@ -175,7 +177,7 @@ export class LockIndex {
     const holderCount = permits.length - (isEarly ? 1 : 0);
     return {
       path: semaphore.path,
-      holders: permits.slice(0, Math.min(holderCount, entriesMax)),
+      holders: permits.slice(0, Math.min(holderCount, query.permitsMax ?? entriesMax)),
       waiters: waiting.slice(0, entriesMax).map((entry) => ({ ...entry, mode: 'permit' })),
       holderCount,
       waiterCount: waiting.length,

@@ -33,3 +33,4 @@ export { SERVER_REMOVED } from './error-codes.js';
 export { misplacedArgument } from './options/misplaced-argument.js';
 export { mayHoldSecret } from './options/address-may-hold-secret.js';
 export { pathHint } from './options/credential-as-path-hint.js';
+export { DEADLOCK_MS, WAIT_REPORT, waitSizeOf } from './wait-reports.js';

@@ -34,7 +34,7 @@ test('`locks` shows who blocks a lock, with names escaped, and `sessions end` fr
       `/locks/a .* holder .* ${id} .* ann\\\\u\\{1b\\}\\[2J\\\\u\\{202e\\} .* 127.0.0.1 .*\n.* waiter .* bob `,
     ),
   );
-  expect(stdout).toMatch(/possible deadlock: .*: \/locks\/a, \/locks\/b/);
+  expect(stdout).toContain('possible deadlock: the holders of /locks/a, /locks/b wait for each other');
   expect(stdout).toContain('`zkl sessions end ID --');
   expect((await run('locks', '--limit', '1', '--json')).json()).toMatchObject([
     { path: '/locks/a', holders: [{ session: id, token: String(held.token) }], waiters: [{ client: { name: 'bob' } }] },

@@ -64,6 +64,50 @@ function isAlive(pid: number): boolean {
   }
 }
 
+describe.skipIf(process.platform === 'win32')('lock inside lock', () => {
+  const inner = (...words: string[]): string[] => [
+    process.execPath,
+    process.env['CLI_PROGRAM_UNDER_TEST']!,
+    'lock',
+    ...at(),
+    ...words,
+  ];
+
+  test.each([
+    [
+      'is refused through a shell and another lock',
+      [],
+      ['/other', '--', 'sh', '-c', '"$@"; exit $?', 'sh'],
+      [],
+      1,
+      /would wait for itself/,
+    ],
+    ['is refused under a shared lock', ['--shared'], [], [], 1, /would wait for itself/],
+    ['waits with --wait', [], [], ['--wait', '100ms', '-E', '7'], 7, /timed out/],
+    ['can share the lock', ['--shared'], [], ['--shared'], 0, /holding/],
+  ])('%s', async (_, outer, between, flags, code, message) => {
+    const command = [...(between.length > 0 ? inner(...between) : []), ...inner('/nested', ...flags, '--', 'true')];
+    expect(await one(['lock', '/nested', ...outer, '--', ...command])).toMatchObject({
+      code,
+      stderr: expect.stringMatching(message) as string,
+    });
+  });
+
+  test('waits in a daemon, also while its parent runs', async () => {
+    const [done, pidFile] = [join(parent, 'done'), join(parent, 'daemon')];
+    const program = `const [file, ...args] = process.argv.slice(1);
+      require('child_process').spawn(file, args, { detached: true, stdio: 'ignore' }).unref();
+      setInterval(() => require('fs').existsSync(${JSON.stringify(done)}) && process.exit(), 20);`;
+    const daemon = inner('/daemon', '--', 'sh', '-c', 'echo $$ > "$0"', pidFile);
+    const outer = one(['lock', '/daemon', '--', 'node', '-e', program, ...daemon]);
+    await using observer = client();
+    await expect.poll(async () => (await observer.exists('/daemon'))?.numChildren, { timeout: 30_000 }).toBe(2);
+    await writeFile(done, '');
+    expect((await outer).code).toBe(0);
+    await pidIn(pidFile);
+  });
+});
+
 describe('lock', () => {
   test('`lock` runs a command with its fencing token, exits with its code, and releases the lock', async () => {
     const first = await one(['lock', '/l/a', '--', ...printToken]);

@@ -1,5 +1,12 @@
 /** Limits that change while calls wait, and calls that take several permits. */
-import { withPermit, type Client, type Permits, type WeightOption, type WithLockOptions } from '@zkl/client-sdk';
+import {
+  Semaphore,
+  withPermit,
+  type Client,
+  type Permits,
+  type WeightOption,
+  type WithLockOptions,
+} from '@zkl/client-sdk';
 import { Inspector } from '@zkl/client-sdk/inspect';
 import { describe, expect, vi } from 'vitest';
 import { sleep } from '../races/stopped-clock.js';
@@ -405,11 +412,10 @@ describe('a task that waits for a second permit', () => {
       const messages: string[] = [];
       const logger = { info: nothing, warn: (_: unknown, message: string) => void messages.push(message) };
       const { client } = join({ timeoutMs: TIMEOUT_MS, logger });
-      const task = async (): Promise<void> => {
-        if (isOtherWaiting) await addDead(otherSession, path, 1);
-        await withPermit(client, path, TWO, nothing, { timeoutMs: 3 * TIMEOUT_MS });
-      };
-      await expect(withPermit(client, path, TWO, task)).rejects.toThrow('Timed out');
+      const semaphore = new Semaphore(await client.session(), path, TWO);
+      await semaphore.acquire();
+      if (isOtherWaiting) await addDead(otherSession, path, 1);
+      await expect(semaphore.acquire({ timeoutMs: 3 * TIMEOUT_MS })).rejects.toThrow('Timed out');
       expect(messages).toEqual(expected);
     });
   }

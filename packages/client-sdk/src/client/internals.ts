@@ -17,6 +17,8 @@ export const RELEASE = '0.14';
 export const INTERNALS: unique symbol = Symbol.for('zkl.internals');
 /** The key of {@link OnInternalsOption}'s callback. */
 export const ON_INTERNALS: unique symbol = Symbol.for('zkl.reveal');
+/** An option of `session`, for `AttachHello.reportsWaits`. */
+export const REPORTS_WAITS: unique symbol = Symbol.for('zkl.reportsWaits');
 
 /** All that recipes and adapters use of a client or session, apart from its public calls. */
 export interface Internals {

@@ -32,7 +32,7 @@ it('does not count waiting for a job, but finds a cycle of locks among the same 
   const jobs = [lock('/run-once/invoices/running-7', [1], [2]), lock('/jobs/export/running-2030-01-01', [2], [1])];
   expect(groupsOf(...jobs)).toEqual([]);
   expect(groupsOf(...jobs, lock('a', [1], [2]))).toEqual([]);
-  expect(groupsOf(...jobs, lock('a', [1], [2]), lock('b', [2], [1]))).toEqual(['b a']);
+  expect(groupsOf(...jobs, lock('a', [1], [2]), lock('b', [2], [1]))).toEqual(['a b']);
 });
 
 it('handles a cycle that is longer than the call stack', { tags: 'slow' }, () => {
@@ -62,4 +62,24 @@ it('reports two semaphores that the same sessions hold and wait for only once th
     });
   expect(groupsOf(...limits(0))).toEqual([]);
   expect(groupsOf(...limits(60_000))).toHaveLength(1);
+});
+
+/** A lock or semaphore whose holders are functions of one session, each with what it waits for. */
+function ofFunctions(path: string, mode: LockEntry['mode'], ...waits: string[][]): LockInfo {
+  const { holders, ...rest } = lock(path, [1], [1]);
+  return { ...rest, holders: waits.map((waitsFor) => ({ ...holders[0]!, mode, waitsFor, createdAtMs: 0 })) };
+}
+
+it('follows only the nested waits of functions, except those for their own lock', () => {
+  const b = ofFunctions('b', 'exclusive', ['a']);
+  expect(groupsOf(ofFunctions('a', 'exclusive', ['free', 'b']), b)).toEqual(['a b']);
+  expect(groupsOf(ofFunctions('a', 'exclusive', []), b)).toEqual([]);
+  expect(groupsOf(ofFunctions('a', 'exclusive', ['a']), b)).toEqual([]);
+});
+
+it('counts a semaphore only if none of its holders can finish, and it is not paused', () => {
+  const limit = ofFunctions('limit', 'permit', ['limit'], ['a']);
+  expect(groupsOf(limit, ofFunctions('a', 'exclusive', ['limit']))).toEqual(['limit a']);
+  expect(groupsOf(limit, ofFunctions('a', 'exclusive', ['b']), ofFunctions('b', 'exclusive', []))).toEqual([]);
+  expect(groupsOf({ ...limit, limit: 0 }, ofFunctions('a', 'exclusive', ['limit']))).toEqual([]);
 });

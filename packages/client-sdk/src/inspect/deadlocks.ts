@@ -1,11 +1,14 @@
 import type { LockEntry, LockInfo } from './session-types.js';
 
+type Holder = Pick<LockEntry, 'sessionId' | 'mode' | 'waitsFor'>;
+
 /** What the wait-for graph needs of a lock. */
 interface Queue {
   readonly path: string;
-  readonly holders: readonly { readonly sessionId: bigint }[];
+  readonly holders: readonly Holder[];
   readonly waiters: readonly { readonly sessionId: bigint; readonly path: string }[];
   readonly isElection?: boolean | undefined;
+  readonly limit?: number | undefined;
 }
 
 /** The lock of one slot of a `runOnce` job: `<path>/<key>/running-<slot>`. */
@@ -17,13 +20,17 @@ const BUSY_MS = 10_000;
 
 /**
  * Finds groups of locks that may be deadlocked: a holder of each lock waits for another lock of the
- * group. This is a suspicion, because one session may run several independent tasks, and a
- * semaphore may have other holders that will release it. Only the listed entries are considered.
- * Waiting for a job, a leadership or an item of a queue does not count: every instance does so
- * while it has others. Neither does a semaphore that has just granted a permit.
+ * group. A function waits for the locks in its `waitsFor`, and any other holder for all that its
+ * session waits for. This is a suspicion, because a function may not await its call, and a session
+ * may run independent tasks. Only the listed entries are considered.
  *
- * @returns The groups, each with at least two locks. In a simple cycle, the holder of each lock
- *   waits for the next one, and the holder of the last waits for the first.
+ * Waiting for a job, a leadership or an item of a queue does not count: every instance does so
+ * while it has others. Neither does a semaphore that is paused, has just granted a permit, or has a
+ * holder that can finish.
+ *
+ * @returns The groups. In a simple cycle, the holder of each lock waits for the next one, and the
+ *   holder of the last waits for the first. A group of one is a semaphore whose holders all wait
+ *   for further permits.
  */
 export function findDeadlocks(locks: readonly LockInfo[]): LockInfo[][] {
   const isJustGranted = ({ mode, createdAtMs }: LockEntry): boolean =>
@@ -45,20 +52,61 @@ export function withoutStandbys<Lock extends Queue>(locks: readonly Lock[]): Loc
 
 /** {@link findDeadlocks} for the server, which has its own type of lock. */
 export function findCycles<Lock extends Queue>(locks: readonly Lock[]): Lock[][] {
-  type Vertex = Lock | bigint;
-  const waitsFor = new Map<bigint, Lock[]>();
-  for (const lock of withoutStandbys(locks)) {
-    for (const { sessionId } of lock.waiters) {
-      if (waitsFor.get(sessionId)?.push(lock) === undefined) waitsFor.set(sessionId, [lock]);
+  // A function is a vertex of its own. All other holders of a session are one.
+  type Vertex = Lock | Holder | bigint;
+  const isLock = (vertex: Vertex): vertex is Lock => typeof vertex !== 'bigint' && 'holders' in vertex;
+  // Calls that wait for a paused semaphore wait for an operator.
+  const contended = withoutStandbys(locks).filter(({ limit }) => limit !== 0);
+  const byPath = new Map(contended.map((lock) => [lock.path, lock]));
+  const edges = new Map<Vertex, Vertex[]>();
+  for (const lock of contended) {
+    for (const { sessionId } of lock.waiters) append(edges, sessionId, lock);
+    for (const holder of lock.holders) {
+      append(edges, lock, holder.waitsFor === undefined ? holder.sessionId : holder);
+      for (const path of holder.waitsFor ?? []) if (byPath.has(path)) append(edges, holder, byPath.get(path)!);
     }
   }
-  const successors = (vertex: Vertex): readonly Vertex[] =>
-    typeof vertex === 'bigint' ? (waitsFor.get(vertex) ?? []) : vertex.holders.map(({ sessionId }) => sessionId);
-  return stronglyConnected<Vertex>(locks, successors).flatMap((component) => {
-    const group = component.filter((vertex): vertex is Lock => typeof vertex !== 'bigint');
-    // A session that only queues behind itself is a process with several tasks.
-    return group.length > 1 && component.length - group.length > 1 ? [group] : [];
+  removeUnblocked(edges, (vertex) => isLock(vertex) && isSemaphore(vertex));
+  return stronglyConnected<Vertex>(contended, (vertex) => edges.get(vertex) ?? []).flatMap((component) => {
+    const group = component.filter(isLock);
+    const holders = component.filter((vertex) => !isLock(vertex));
+    // A session that only queues behind itself is a process with several tasks. A function may only
+    // wait for its own lock with a timeout, which says that it does not await the call.
+    const isCycle =
+      group.length > 1
+        ? holders.length > 1
+        : holders.some((holder) => typeof holder !== 'bigint') && group.some(isSemaphore);
+    return isCycle ? [group] : [];
   });
+}
+
+function isSemaphore({ holders }: Queue): boolean {
+  return holders[0]?.mode === 'permit';
+}
+
+function append<K, V>(lists: Map<K, V[]>, key: K, value: V): void {
+  if (lists.get(key)?.push(value) === undefined) lists.set(key, [value]);
+}
+
+/**
+ * Removes the edges of each vertex whose wait will end: those to vertices without edges do.
+ *
+ * @param needsOne - Whether one such edge is enough for a vertex, instead of all.
+ */
+function removeUnblocked<T>(edges: Map<T, T[]>, needsOne: (vertex: T) => boolean): void {
+  const predecessors = new Map<T, T[]>();
+  const needed = new Map<T, number>();
+  for (const [vertex, successors] of edges) {
+    needed.set(vertex, needsOne(vertex) ? 1 : successors.length);
+    for (const successor of successors) append(predecessors, successor, vertex);
+  }
+  const unblocked = [...predecessors.keys()].filter((vertex) => !edges.has(vertex));
+  for (const vertex of unblocked) {
+    for (const waiting of predecessors.get(vertex) ?? []) {
+      needed.set(waiting, needed.get(waiting)! - 1);
+      if (needed.get(waiting) === 0 && edges.delete(waiting)) unblocked.push(waiting);
+    }
+  }
 }
 
 /** Tarjan's algorithm, without recursion, because a chain of waiters can be long. */

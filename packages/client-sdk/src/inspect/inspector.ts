@@ -285,6 +285,7 @@ export class Inspector {
       createdAtMs,
       data,
       ...(entry.longDataBytes > 0 && { longData: { bytes: entry.longDataBytes, start: entry.longDataStart } }),
+      ...(entry.reportsWaits && { waitsFor: entry.waitsFor.flatMap((each) => this.#relative(each) ?? []) }),
       session: byId.get(sessionId),
     });
     return {

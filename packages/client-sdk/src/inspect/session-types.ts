@@ -85,6 +85,12 @@ export interface LockEntry {
    * 4,096 bytes.
    */
   readonly longData?: { readonly bytes: number; readonly start: Uint8Array };
+  /**
+   * For a function of `withLock` or `withPermit` that holds a contended lock: the locks and
+   * semaphores for which calls inside it have waited for 10 s. Undefined for other holders, in
+   * browsers, and unless client and server are of 0.15 or later.
+   */
+  readonly waitsFor?: readonly string[] | undefined;
   /** Undefined unless the caller has the right `observe`. Its `ephemerals` are empty. */
   readonly session: SessionInfo | undefined;
 }

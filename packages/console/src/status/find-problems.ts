@@ -12,6 +12,7 @@ import { bytes } from '../texts/format-bytes.js';
 import { shellQuote } from '../texts/shell-quote.js';
 import { pageOf, PROBLEMS, type ProblemName, type Severity } from './problem-catalog.js';
 import { dataSizeOf } from './data-size.js';
+import { describeDeadlock } from './deadlocks.js';
 import type { ClusterFacts, MemberFacts } from './cluster-facts.js';
 import { disconnectedVotersOf, indispensableVotersOf } from './election-failure-tolerance.js';
 import { isLeaderUnknown, isServing, majorityOf, memberStateOf, spareVotersOf } from './quorum.js';
@@ -308,7 +309,7 @@ function inData(data: DataFacts): Found[] {
     ...data.deadlocks.map(({ paths, sessionId }): Found => ({
       name: 'ZklDeadlock',
       paths,
-      message: `possible deadlock: the holders of ${paths.join(', ')} wait for each other`,
+      message: describeDeadlock(paths),
       values: { SESSION: `0x${sessionId.toString(16)}` },
     })),
     ...data.fullQuotas.map(fullQuota),

@@ -341,6 +341,7 @@ const registry = /*@__PURE__*/ describeOutline({
       serverId: 13,
       connected: 8,
       attachment: 4,
+      reportsWaits: 8,
     },
     ClientUsage: {
       caller: 9,
@@ -365,6 +366,8 @@ const registry = /*@__PURE__*/ describeOutline({
       data: [6,12,"optional"],
       longDataBytes: 13,
       longDataStart: 12,
+      reportsWaits: 8,
+      waitsFor: [10,9,"repeated"],
     },
     DeletedZnode: {
       sequence: 13,

@@ -167,6 +167,15 @@ const registry = /*@__PURE__*/ describeOutline({
       header: "ResponseHeader",
       deleted: 13,
     },
+    ReportWaitsRequest: {
+      session: "SessionRef",
+      history: 12,
+      waits: [3,"NestedWait","repeated"],
+    },
+    ReportWaitsResponse: {
+      header: "ResponseHeader",
+      cycles: [2,"LockCycle","repeated"],
+    },
     AttachRequest: {
       hello: "AttachHello",
       operations: 12,
@@ -273,6 +282,14 @@ const registry = /*@__PURE__*/ describeOutline({
       secret: 12,
       lastSeenZxid: 4,
     },
+    NestedWait: {
+      path: 9,
+      tokens: [2,4,"repeated"],
+    },
+    LockCycle: {
+      paths: [1,9,"repeated"],
+      lockCount: 13,
+    },
     AttachHello: {
       session: "SessionRef",
       attachment: 4,
@@ -283,6 +300,7 @@ const registry = /*@__PURE__*/ describeOutline({
       endsWithConnection: 8,
       handlesRollback: 8,
       clientName: 9,
+      reportsWaits: 8,
     },
     AttachWelcome: {
       header: "ResponseHeader",
@@ -393,6 +411,7 @@ const registry = /*@__PURE__*/ describeOutline({
       Open: [],
       KeepAlive: [],
       Close: [],
+      ReportWaits: [],
       Attach: ["AttachRequest","AttachResponse",true,true],
       Exchange: ["ExchangeRequest","AttachResponse",false,true],
     },
@@ -458,6 +477,10 @@ export type CloseRequest = full.CloseRequest;
 export const CloseRequestSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.CloseRequest") as typeof full.CloseRequestSchema;
 export type CloseResponse = full.CloseResponse;
 export const CloseResponseSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.CloseResponse") as typeof full.CloseResponseSchema;
+export type ReportWaitsRequest = full.ReportWaitsRequest;
+export const ReportWaitsRequestSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.ReportWaitsRequest") as typeof full.ReportWaitsRequestSchema;
+export type ReportWaitsResponse = full.ReportWaitsResponse;
+export const ReportWaitsResponseSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.ReportWaitsResponse") as typeof full.ReportWaitsResponseSchema;
 export type AttachRequest = full.AttachRequest;
 export const AttachRequestSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.AttachRequest") as typeof full.AttachRequestSchema;
 export type AttachResponse = full.AttachResponse;
@@ -492,6 +515,10 @@ export type WriteId = full.WriteId;
 export const WriteIdSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.WriteId") as typeof full.WriteIdSchema;
 export type SessionRef = full.SessionRef;
 export const SessionRefSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.SessionRef") as typeof full.SessionRefSchema;
+export type NestedWait = full.NestedWait;
+export const NestedWaitSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.NestedWait") as typeof full.NestedWaitSchema;
+export type LockCycle = full.LockCycle;
+export const LockCycleSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.LockCycle") as typeof full.LockCycleSchema;
 export type AttachHello = full.AttachHello;
 export const AttachHelloSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.AttachHello") as typeof full.AttachHelloSchema;
 export type AttachWelcome = full.AttachWelcome;

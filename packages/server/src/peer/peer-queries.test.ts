@@ -13,7 +13,7 @@ function setUp() {
     on: handlers.on.bind(handlers),
     sendControl: (_to: number, message: ControlMessage) => void sent.push(message),
   };
-  return { handlers, sent, queries: new PeerQueries(transport, () => ({ sessions: [] })) };
+  return { handlers, sent, queries: new PeerQueries(transport, () => ({ sessions: [], waits: [] })) };
 }
 
 it('accepts a response only from the peer that was asked', async () => {

@@ -10,6 +10,7 @@ import { showError } from '../../output/show-error.js';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
 import type { OptionValues } from '../../framework/option-values.js';
 import { type Context, timed } from '../../framework/context.js';
+import { refuseNestedLock, variablesUnder } from './outer-locks.js';
 import { announceWait } from './waiting-notice.js';
 import { applyQuiet, FENCING_TOKEN_VARIABLE, graceOption, quietOption, runHeld, withCause } from './run-fenced.js';
 import { duration, integerIn } from '../../framework/arguments/option-parsers.js';
@@ -69,7 +70,9 @@ export const lockCommand: CommandSpec = defineCommand({
     const { result: holding, elapsedMs } = await timed(() => acquire(context, path, options));
     if (holding === undefined) return reportTaken(context.output, path, options);
     showHolding(context.output, 'lock', path, holding, elapsedMs, command.length > 0);
-    return command.length > 0 ? runHeld(context, command, holding, options.grace) : hold(context, path, holding);
+    if (command.length === 0) return hold(context, path, holding);
+    const variables = variablesUnder(path, options.shared === true, holding.token);
+    return runHeld(context, command, holding, options.grace, variables);
   },
 });
 
@@ -79,6 +82,7 @@ async function acquire(context: Context, path: string, options: Options): Promis
   const isShared = options.shared === true;
   // A cluster that is unreachable from the start is an error, as for every other command.
   await useSession(context, options);
+  if (options.wait === undefined) await refuseNestedLock(context, path, isShared);
   using limit = joinSignals([context.signal], options.wait);
   const { signal } = limit;
   using _announcement = announceWait(context, path);

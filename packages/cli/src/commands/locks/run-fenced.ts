@@ -49,9 +49,11 @@ export async function runHeld(
   words: readonly string[],
   holding: Pick<Holding, 'token' | 'signal' | 'release'>,
   graceMs?: number,
+  variables: UserCommandOptions['variables'] = {},
 ): Promise<number> {
   try {
-    const { code, isKilled } = await runFenced(context, words, holding, { abortText: LOST, termGraceMs: graceMs });
+    const options = { abortText: LOST, termGraceMs: graceMs, variables };
+    const { code, isKilled } = await runFenced(context, words, holding, options);
     if (holding.signal.aborted)
       throw new CommandError(
         'HOLD_LOST',

@@ -1,5 +1,5 @@
 import { findDeadlocks, Inspector, type LockInfo, type SessionInfo } from '@zkl/client-sdk/inspect';
-import { conflictNote, describeBacklog } from '@zkl/console/internal';
+import { conflictNote, describeBacklog, describeDeadlock, withAllHolders } from '@zkl/console/internal';
 import { readZxid } from '@zkl/server/internal/command-line';
 import { escapeName } from '../../output/format-value.js';
 import { CommandError, UsageError } from '../../output/explain-error.js';
@@ -136,7 +136,8 @@ async function locks(
   // Scripts rely on the order by path. People need the locks with waiters, even beyond the limit.
   const beyond = more && !contended && !output.json ? (await list(true)).items : [];
   const items = output.json ? byPath : contendedFirst([...byPath, ...beyond]).slice(0, byPath.length);
-  const deadlocks = findDeadlocks(items).map((group) => group.map((lock) => lock.path));
+  const examined = await withAllHolders(inspector, items, context.signal);
+  const deadlocks = findDeadlocks(examined).map((group) => group.map((lock) => lock.path));
   if (output.json) for (const lock of items) output.answer({ command: 'locks', ...jsonLock(lock) }, () => '');
   // On standard error, so that a filter such as grep cannot hide it.
   if (more && !output.json)
@@ -155,11 +156,7 @@ async function locks(
         const backlog = describeBacklog(lock);
         return backlog === undefined ? [] : `${escapeName(lock.path)}: ${backlog}`;
       }),
-      ...deadlocks.map((paths) =>
-        output.style.bad(
-          `possible deadlock: a holder of each of these locks waits for another: ${paths.map(escapeName).join(', ')}`,
-        ),
-      ),
+      ...deadlocks.map((paths) => output.style.bad(describeDeadlock(paths.map(escapeName)))),
       ...(items.some(({ waiters }) => waiters[0]?.mode === 'permit') ? [output.style.quiet(PERMIT_NOTE)] : []),
       ...(items.some(({ waiterCount }) => waiterCount > 0)
         ? [output.style.quiet(spellHint(context, FREE_LOCK_HINT))]

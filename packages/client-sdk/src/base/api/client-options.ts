@@ -31,7 +31,9 @@ export interface ClientLogFields {
    * - `clock_skew`: a schedule found this machine's clock over a minute away from the leader's.
    * - `waits_for_itself`: for `timeoutMs`, this process has run an election, a worker or an
    *   announcement twice, or waited for a lock that it holds. After a hot reload, close the old
-   *   module's client.
+   *   module's client. Also: all holders of a semaphore wait for further permits.
+   * - `possible_deadlock`: for 10 s, functions that hold locks or permits have waited for each
+   *   other, and one of them runs in this client.
    * - `watch_limit_reached`: held locks exceed the servers' limit on watches, so their deletion is
    *   noticed within a second instead of at once; once for each client.
    */

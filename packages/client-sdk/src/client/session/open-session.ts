@@ -4,6 +4,7 @@ import { checkCallOptions } from '../../base/options/call-arguments.js';
 import type { Caller } from '../../engine/caller.js';
 import { badArguments, flag, integerOption } from '../../base/options/validate.js';
 import type { SessionOptions } from '../api/session.js';
+import { REPORTS_WAITS } from '../internals.js';
 import { SteadyClock } from './sleep-aware-clock.js';
 import { ZklSession } from './zkl-session.js';
 import { IGNORED_BY_HANDOVERS } from '../../base/call-markers/ignored-by-handovers.js';
@@ -44,6 +45,7 @@ export async function openSession(
     clock,
     sentAtMs,
     endsWithConnection,
+    reportsWaits: REPORTS_WAITS in options,
     onEnd: () => onEnd(session),
   });
   const { streaming } = opener.clusterAccess;

@@ -56,6 +56,7 @@ export interface ZklSessionInit {
   /** When the request that opened the session was sent, on `clock`. */
   readonly sentAtMs: number;
   readonly endsWithConnection: boolean;
+  readonly reportsWaits?: boolean;
   readonly onEnd: () => void;
 }
 
@@ -222,12 +223,19 @@ export class ZklSession extends ZklCalls implements Session, SessionInternals {
     return this.#feed.state === 'expired' || this.#feed.state === 'closed';
   }
 
-  #pipelineSession({ id, secret, timeoutMs, endsWithConnection }: ZklSessionInit): PipelineSession {
+  #pipelineSession({
+    id,
+    secret,
+    timeoutMs,
+    endsWithConnection,
+    reportsWaits = false,
+  }: ZklSessionInit): PipelineSession {
     return {
       id,
       secret,
       timeoutMs,
       endsWithConnection,
+      reportsWaits,
       nextAttachment: () => {
         this.#attachingSinceMs = this.#clock.nowMs();
         // The server may apply `endsWithConnection` before its welcome message reaches us.

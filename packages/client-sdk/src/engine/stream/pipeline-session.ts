@@ -6,6 +6,7 @@ export interface PipelineSession {
   readonly secret: Uint8Array;
   readonly timeoutMs: number;
   readonly endsWithConnection: boolean;
+  readonly reportsWaits?: boolean;
   /** Returns the number of the next stream that is opened for the session: 1, 2, 3, ... */
   nextAttachment(): bigint;
   /**

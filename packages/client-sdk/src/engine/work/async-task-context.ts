@@ -21,6 +21,8 @@ export interface Task {
   interruption?: { readonly reason: unknown };
   /** How many permits the task holds below this parent znode through this client: 1 for a lock. */
   readonly blocks?: (client: object, path: string) => number;
+  /** The session and the fencing token of that lock or permit. */
+  readonly holder?: { readonly session: object; readonly token: bigint };
 }
 
 /**
@@ -72,6 +74,7 @@ export function beginTask(task: Task): () => void {
     // Timers and promises keep their async context, and with it this task. If the task still led to
     // its holding, whose timers have the context of the task before, none would ever be freed.
     Object.assign(task, { stop: undefined, onStuck: undefined, blocks: undefined, interruption: undefined });
+    if (task.holder !== undefined) Object.assign(task, { holder: undefined });
   };
 }
 

@@ -4,6 +4,9 @@
  *
  * A holder that is a function has an async context, which tells whether the waiter is inside it. A
  * handle has none, so any later waiter of its client may be the task that holds it.
+ *
+ * Whether a `withPermit` inside another is stuck depends on what all other holders do, so that case
+ * is left to `nested-waits.ts`.
  */
 import { backgroundTimeout } from '../../base/runtime/keep-process-alive.js';
 import { dispose } from '../../base/signals/join-signals.js';
@@ -39,6 +42,9 @@ interface Waiter extends User {
 /** Only for a semaphore: whether its holders in all processes wait for further permits. */
 type IsStuck = () => Promise<boolean>;
 
+/** What a wait for a semaphore adds to one for a lock. */
+type PermitWait = Partial<Pick<Waiter, 'permits' | 'isStuck'> & { readonly holder: HolderKind }>;
+
 /** The holders and waiters of one lock in this process. */
 class LocalLock {
   readonly #holders = new Set<Holder>();
@@ -60,8 +66,8 @@ class LocalLock {
     return this.#join(this.#holders, { diagnostics, sessionId, order: this.#joined, kind, isReported: false });
   }
 
-  wait(diagnostics: Diagnostics, permits: number, sessionId: bigint, isStuck: IsStuck | undefined): () => void {
-    const task = enclosingTasks().find(({ path }) => path === this.#path);
+  wait(diagnostics: Diagnostics, sessionId: bigint, { permits = 1, isStuck, holder }: PermitWait): () => void {
+    const task = holder === 'function' ? undefined : enclosingTasks().find(({ path }) => path === this.#path);
     const waiter = { diagnostics, sessionId, order: this.#joined, task, permits, isStuck };
     return this.#join((this.#waiters ??= new Set()), waiter);
   }
@@ -149,7 +155,7 @@ export function trackHolder(session: Session, path: string, kind: HolderKind): (
 }
 
 /** Reports the caller's wait if holders that may be its own block it for the client's timeout. */
-export function trackWait(session: Session, path: string, permits = 1, isStuck?: IsStuck): Disposable {
+export function trackWait(session: Session, path: string, wait: PermitWait = {}): Disposable {
   const [lock, diagnostics] = localLock(session, path);
-  return { [dispose]: lock.wait(diagnostics, permits, session.id, isStuck) };
+  return { [dispose]: lock.wait(diagnostics, session.id, wait) };
 }

@@ -8,6 +8,7 @@ import type { Session } from '../../client/api/session.js';
 import { enclosingTasks } from '../../engine/work/async-task-context.js';
 import { Work, type Outcome } from '../../engine/work/run-user-function.js';
 import { lostError } from './contender.js';
+import { trackNestedWait } from './nested-waits.js';
 import { deferCleanup } from '../internal/defer-cleanup.js';
 import type { AcquireOptions, Holding, SessionHolding } from '../internal/ownership/holding.js';
 import { diagnosticsOf, drainOf } from '../internal/internals-of.js';
@@ -68,12 +69,13 @@ export async function withHolding<T>(
   const { signal, timeoutMs = ifAvailable ? requestMs : undefined } = options;
   const use = new SessionUse(client, options);
   try {
-    const held = await acquire(kind, use, { path, data, ifAvailable }, { signal, timeoutMs });
+    const held = await acquire(kind, client, use, { path, data, ifAvailable }, { signal, timeoutMs });
     if (held === undefined) return undefined;
     const blocks = (via: object, at: string): number =>
       via === client && at === parentPath && held.ended === undefined ? weight : 0;
     const name = `The function of ${kind.call} for ${path}`;
-    const work = new Work(drainOf(use.session!), { name, path: parentPath, blocks }, held);
+    const holder = { session: use.session!, token: held.token };
+    const work = new Work(drainOf(use.session!), { name, path: parentPath, blocks, holder }, held);
     let value: T;
     try {
       value = await work.run(async () => {
@@ -94,11 +96,13 @@ export async function withHolding<T>(
 
 async function acquire(
   kind: Holdable,
+  client: object,
   use: SessionUse,
   request: Request,
   options: AcquireOptions,
 ): Promise<SessionHolding | undefined> {
   using limit = waitLimitOf(kind.call, request.path, options, use);
+  using _ = trackNestedWait(client, request.path);
   const { signal } = limit;
   return await use.retry(signal, async (session) => {
     const held = await kind.take(session, request, signal);

@@ -57,7 +57,8 @@ export async function takePermit(
 
   const { permitOptions } = calls.queue;
   const blockers = typeof options.permits === 'number' ? options.permits - options.weight + 1 : Infinity;
-  using _ = options.ifAvailable ? undefined : trackWait(session, permitOptions.parentPath, blockers, calls.isStuck);
+  const wait = { permits: blockers, isStuck: calls.isStuck, holder: options.holder };
+  using _ = options.ifAvailable ? undefined : trackWait(session, permitOptions.parentPath, wait);
   const granted = calls.add(options, signal);
   const permits = await (options.ifAvailable ? granted : observedWait(session, permitOptions.parentPath, granted));
   if (permits === undefined) return undefined;

@@ -7,7 +7,6 @@ import { describeBacklog } from '../../texts/semaphore-backlog.js';
 import { count, duration, escapeControls, hex, plural } from '../format.js';
 import { mayInCluster } from '../app-shell/connection.js';
 import { linkTo } from '../app-shell/view-links.js';
-import { nameOf } from '../znode-paths.js';
 import { clientLabel } from '../sessions/client-label.js';
 import { SessionState } from '../sessions/session-state.js';
 import { Icon } from '../ui/icon.js';
@@ -132,8 +131,8 @@ export function LockItem({ lock, problem, waitsFor, nowMs, onEnd }: LockItemProp
             {waiterCount > 0 && ` · ${describeBacklog(lock) ?? waiting}`}
           </small>
         ) : (
-          <small class="bad" title={escapeControls(waitsFor)}>
-            <Icon of={TriangleAlert} /> Deadlock? Its holder waits for <b>{escapeControls(nameOf(waitsFor))}</b>
+          <small class="bad">
+            <Icon of={TriangleAlert} /> Deadlock? Its holder waits for <b>{escapeControls(waitsFor)}</b>
           </small>
         )}
       </div>

@@ -1,5 +1,6 @@
 /** Reads the locks that the page shows, and puts those that need attention first. */
 import { findDeadlocks, type Inspector, type ListLocksOptions, type LockInfo } from '@zkl/client-sdk/inspect';
+import { withAllHolders } from '../../status/deadlocks.js';
 import { isWithin } from '../znode-paths.js';
 import { isExpiring } from '../sessions/group-sessions.js';
 
@@ -57,9 +58,9 @@ export async function readLocks(source: Source, { nowMs, ...query }: LockQuery):
     ? { locks: [], next: undefined }
     : await readPage(source, { roots: query.roots, signal: query.signal, contended: true });
   const known = new Map([...contended.locks, ...locks].map((lock) => [lock.path, lock]));
-  const listed = new Set(locks);
-  const rows = diagnose([...known.values()], nowMs).filter(
-    ({ lock, problem }) => listed.has(lock) || (isFirstOfAll && problem),
+  const listed = new Set(locks.map(({ path }) => path));
+  const rows = diagnose(await withAllHolders(source, [...known.values()], query.signal), nowMs).filter(
+    ({ lock, problem }) => listed.has(lock.path) || (isFirstOfAll && problem),
   );
   return { rows, next, isComplete: hasAllContended && !query.contended, isFullyExamined: contended.next === undefined };
 }
@@ -136,10 +137,13 @@ function isStuckHandover({ path, holders: [holder], waiters: [waiter] }: LockInf
 function diagnose(locks: readonly LockInfo[], nowMs: number | undefined): LockRow[] {
   const cycles = new Map(findDeadlocks(locks).flatMap((cycle) => cycle.map((lock) => [lock, cycle] as const)));
   const rows = locks.map((lock): LockRow => {
-    const isHolder = (id: bigint): boolean => lock.holders.some(({ sessionId }) => sessionId === id);
-    const awaited = cycles
-      .get(lock)
-      ?.find((other) => other !== lock && other.waiters.some((w) => isHolder(w.sessionId)));
+    const isAwaited = (other: LockInfo): boolean =>
+      lock.holders.some(
+        ({ sessionId, waitsFor }) =>
+          waitsFor?.includes(other.path) ?? other.waiters.some((waiter) => waiter.sessionId === sessionId),
+      );
+    const cycle = cycles.get(lock);
+    const awaited = cycle?.find((other) => (other !== lock || cycle.length === 1) && isAwaited(other));
     // A semaphore keeps a free permit for a waiter, also for one that has died.
     const blockers = [...lock.holders, ...lock.waiters.filter(({ mode }) => mode === 'permit')];
     const isSilent = blockers.some(({ session }) => session !== undefined && isExpiring(session));

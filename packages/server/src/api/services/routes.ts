@@ -76,8 +76,11 @@ export function addServices(router: ConnectRouter, dependencies: RoutesDependenc
   router.service(ZnodeService, { ...znodeWrites(unary), ...znodeReads(unary) });
   router.service(HistoryService, historyService(unary, dependencies.memory));
   router.service(RegisterService, registerService(unary));
+  const level = () => levelToProto(unary.state.rules, levelCalls(dependencies));
+  const { reportWaits, ...inspect } = inspectService({ ...dependencies, level });
   const session: ServiceImpl<typeof SessionService> = {
     ...sessionService(unary, toucher),
+    reportWaits,
     attach: (requests, context) => throughConnect(handlers.attach, requests, context),
     exchange: (request, context) => {
       // Ask proxies such as nginx not to buffer the response, which would delay watch events.
@@ -99,8 +102,7 @@ export function addServices(router: ConnectRouter, dependencies: RoutesDependenc
     ...membersService(dependencies),
     ...levelService(levelCalls(dependencies)),
   });
-  const level = () => levelToProto(unary.state.rules, levelCalls(dependencies));
-  multiStep.service(InspectService, inspectService({ ...dependencies, level }));
+  multiStep.service(InspectService, inspect);
   router.service(BackupService, backupService(dependencies));
   router.service(
     AuthService,

@@ -1,6 +1,6 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import type { JobProblem } from '@zkl/client-sdk';
-import type { CheckDataResponseSchema } from '@zkl/protocol';
+import type { CheckDataResponseSchema, LockCycleSchema } from '@zkl/protocol';
 import {
   isElection,
   type LockEntry,
@@ -9,9 +9,11 @@ import {
   type ZnodeStateMachine,
 } from '@zkl/state-machine';
 import type { Quota } from '@zkl/wire';
+import { DEADLOCK_MS, WAIT_REPORT } from '@zkl/wire/internal';
 import { LatestResult, type Computed } from '../../base/cached-computation.js';
 import { isDiscardedRead } from '../../base/errors/snapshot-still-loading.js';
 import { zxidToBigint } from '../../base/zxid-codec.js';
+import type { Inspection } from '../../coordination/inspect/collect-server-reports.js';
 
 /** A scan is reused for this multiple of its cost, which limits scanning to 5 % of the time. */
 const REUSE_FACTOR = 19;
@@ -19,8 +21,8 @@ const REUSE_FACTOR = 19;
 const AGE_MS_MAX = 120_000;
 /** The entries of each list in a response, and the paths of one deadlock. */
 const LISTED_MAX = 5;
-/** The tasks of busy processes wait for each other all the time, but not for this long. */
-const DEADLOCK_MS = 10_000;
+/** How long a session's report waits for a new scan. */
+const REPORT_WAIT_MS = 1_000;
 /** The search for cycles blocks the event loop, which limits the holders and waiters. */
 const LOCK_ENTRIES_MAX = 50_000;
 /** Writes fail before the last byte of a quota is used. */
@@ -31,6 +33,7 @@ export interface DataCheckSource {
   readonly state: ZnodeStateMachine;
   readonly history: { readonly end: number };
   readonly lockIndex: () => LockIndex;
+  readonly waitsOf: Inspection['waitsOf'];
   /** Resolves with undefined if the scan was given up. */
   readonly findJobProblems: (
     isWanted: () => boolean,
@@ -44,9 +47,11 @@ export interface DataCheckSource {
 }
 
 type Jobs = Record<'failed' | 'unhealthy', { path: string; message: string }[]>;
-type Deadlock = { readonly paths: string[]; readonly sessionId: bigint };
+type Deadlock = { readonly paths: string[]; readonly sessionIds: bigint[] };
 type LockWait = { readonly path: string; readonly waitedMs: number; readonly waiterCount: number };
 type Locks = { readonly deadlocks: Deadlock[]; readonly waits: LockWait[] };
+type LockAnswer = ReturnType<LockIndex['list']>['locks'][number];
+type Cycle = MessageInitShape<typeof LockCycleSchema>;
 type Findings = Omit<MessageInitShape<typeof CheckDataResponseSchema>, '$typeName' | 'header' | 'isPartial'>;
 
 /** Finds the problems in the data, for `InspectService.CheckData`. All callers share its scans. */
@@ -54,6 +59,11 @@ export class DataCheck {
   readonly #source: DataCheckSource;
   readonly #jobs = new LatestResult(() => this.#guarded(this.#scanJobs()));
   readonly #locks = new LatestResult(() => this.#guarded(this.#scanLocks()));
+  /** However many sessions report their waits, they cause two scans in each interval. */
+  readonly #cycles = new LatestResult(async () => ({
+    value: (await this.#locks.read(REPORT_WAIT_MS, AGE_MS_MAX))?.deadlocks,
+    reuseMs: WAIT_REPORT.intervalMs / 2,
+  }));
 
   constructor(source: DataCheckSource) {
     this.#source = source;
@@ -74,9 +84,9 @@ export class DataCheck {
       failedJobs: firstOf(jobs?.failed ?? [], hasShownPath),
       unhealthyJobs: firstOf(jobs?.unhealthy ?? [], hasShownPath),
       locksChecked: locks !== undefined,
-      deadlocks: firstOf(locks?.deadlocks ?? [], ({ paths }) => paths.every(isShown)).map(({ paths, sessionId }) => ({
+      deadlocks: firstOf(locks?.deadlocks ?? [], ({ paths }) => paths.every(isShown)).map(({ paths, sessionIds }) => ({
         paths: paths.slice(0, LISTED_MAX),
-        sessionId,
+        sessionId: sessionIds[0]!,
       })),
       longestWait: longestOf(locks?.waits ?? [], hasShownPath),
       fullQuotas: firstOf(quotas, hasShownPath).map((usage) => ({
@@ -85,6 +95,14 @@ export class DataCheck {
         ...reachedLimitOf(usage),
       })),
     };
+  }
+
+  /** The possible deadlocks in which a session holds a lock. */
+  async cyclesOf(sessionId: bigint, isShown: (path: string) => boolean): Promise<Cycle[]> {
+    const all = (await this.#cycles.read(REPORT_WAIT_MS, AGE_MS_MAX)) ?? [];
+    return firstOf(all, ({ paths, sessionIds }) => sessionIds.includes(sessionId) && paths.some(isShown)).map(
+      ({ paths }) => ({ paths: firstOf(paths, isShown), lockCount: paths.length }),
+    );
   }
 
   #guarded<T>(scan: Promise<T>): Promise<T | undefined> {
@@ -106,9 +124,9 @@ export class DataCheck {
   }
 
   async #scanLocks(): Promise<Computed<Locks | undefined> | undefined> {
-    const { state, history, lockIndex, nextStep, isUsable } = this.#source;
+    const { state, history, lockIndex, waitsOf, nextStep, isUsable } = this.#source;
     const [index, until] = [lockIndex(), history.end];
-    const locks: ReturnType<typeof lastingPartOf>[] = [];
+    const locks: LastingLock[] = [];
     const query = { path: '/', contended: true, contains: '', locksMax: 200, entriesMax: 50, mayRead: () => true };
     let [busyMs, entries] = [0, 0];
     for (let cursor: string | undefined = ''; cursor !== undefined;) {
@@ -116,26 +134,33 @@ export class DataCheck {
       if (!isUsable()) return undefined;
       const startMs = performance.now();
       const progress = index.advance(until);
+      const holders: Holder[] = [];
       if (progress === 'ready') {
-        const page = index.list({ ...query, cursor });
+        const page = index.list({ ...query, permitsMax: 250, cursor });
         // The candidates of an election can wait forever, and that is healthy.
         for (const lock of page.locks.filter((each) => !isElection(state, each)).map(lastingPartOf)) {
           if (lock.waiters.length === 0) continue;
           locks.push(lock);
+          holders.push(...lock.holders.filter(({ waitsFor }) => waitsFor === undefined));
           entries += lock.holders.length + lock.waiters.length;
         }
         cursor = page.next || undefined;
       }
       busyMs += performance.now() - startMs;
       if (progress === 'tooLarge' || entries > LOCK_ENTRIES_MAX) return computed(undefined, busyMs);
+      const reported = await waitsOf(holders);
+      for (const holder of holders) holder.waitsFor = reported.get(holder.czxid);
     }
     if (locks.length === 0) return computed({ deadlocks: [], waits: [] }, busyMs);
     const { findCycles, withoutStandbys } = await import('@zkl/client-sdk/internal/jobs');
     const startMs = performance.now();
     const deadlocks = findCycles(locks).map((cycle): Deadlock => {
       const waiting = new Set(cycle.flatMap(({ waiters }) => waiters.map(({ sessionId }) => sessionId)));
-      const { sessionId } = cycle.flatMap(({ holders }) => holders).find((holder) => waiting.has(holder.sessionId))!;
-      return { paths: cycle.map(({ path }) => path), sessionId };
+      const paths = new Set(cycle.map(({ path }) => path));
+      const members = cycle
+        .flatMap(({ holders }) => holders)
+        .filter(({ sessionId, waitsFor }) => waitsFor?.some((path) => paths.has(path)) ?? waiting.has(sessionId));
+      return { paths: [...paths], sessionIds: [...new Set(members.map(({ sessionId }) => sessionId))] };
     });
     const waits = withoutStandbys(locks).map(({ path, waitedMs, waiterCount }) => ({ path, waitedMs, waiterCount }));
     return computed({ deadlocks, waits }, busyMs + performance.now() - startMs);
@@ -146,23 +171,22 @@ function computed<T>(value: T, busyMs: number): Computed<T> {
   return { value, reuseMs: Math.min(AGE_MS_MAX, busyMs * REUSE_FACTOR) };
 }
 
-type Sessions = { readonly path: string; readonly sessionId: bigint }[];
+type Holder = Pick<LockEntry, 'mode'> & { sessionId: bigint; czxid: bigint; waitsFor: string[] | undefined };
+type Waiter = { readonly path: string; readonly sessionId: bigint };
+type LastingLock = LockWait & { holders: Holder[]; waiters: Waiter[]; limit: number | undefined };
 
-/** A lock without the holders and waiters that came only recently. */
-function lastingPartOf(lock: {
-  readonly path: string;
-  readonly holders: readonly LockEntry[];
-  readonly waiters: readonly LockEntry[];
-  readonly waiterCount: number;
-}): LockWait & { holders: Sessions; waiters: Sessions } {
+/** A lock without the waiters that came only recently. A recent holder waits for nothing. */
+function lastingPartOf({ path, holders, waiters, waiterCount, limit }: LockAnswer): LastingLock {
   const nowMs = Date.now();
-  const sessionsOf = (entries: readonly LockEntry[]): Sessions =>
-    entries
-      .filter(({ ctimeMs }) => nowMs - ctimeMs >= DEADLOCK_MS)
-      .map(({ path, session }) => ({ path, sessionId: zxidToBigint(session) }));
-  const { path, holders, waiters, waiterCount } = lock;
-  const waitedMs = nowMs - (waiters[0]?.ctimeMs ?? nowMs);
-  return { path, waitedMs, waiterCount, holders: sessionsOf(holders), waiters: sessionsOf(waiters) };
+  const isLasting = ({ ctimeMs }: LockEntry): boolean => nowMs - ctimeMs >= DEADLOCK_MS;
+  return {
+    ...{ path, waiterCount, limit, waitedMs: nowMs - (waiters[0]?.ctimeMs ?? nowMs) },
+    holders: holders.map((entry) => ({
+      ...{ mode: entry.mode, sessionId: zxidToBigint(entry.session), czxid: zxidToBigint(entry.czxid) },
+      waitsFor: isLasting(entry) ? undefined : [],
+    })),
+    waiters: waiters.filter(isLasting).map((entry) => ({ path: entry.path, sessionId: zxidToBigint(entry.session) })),
+  };
 }
 
 function longestOf(waits: readonly LockWait[], isShown: (wait: LockWait) => boolean): LockWait | undefined {

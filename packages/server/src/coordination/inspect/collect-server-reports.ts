@@ -17,6 +17,7 @@ import type { SessionExpirer } from '../session/session-expirer.js';
 import type { Attachments } from '../stream/attachments.js';
 import type { OwnerUsage } from './owner-usage.js';
 import { RecentActivity } from './recent-activity.js';
+import { WaitReports } from './wait-reports.js';
 
 /** How long a report waits for a member that is paused or overloaded. */
 const REPORT_WAIT_MS = 300;
@@ -31,6 +32,7 @@ const NO_RESPONSE = outcomeUnknown(
 /** Collects what only single servers know: their status, their clients, and session deadlines. */
 export class Inspection {
   readonly activity: RecentActivity;
+  readonly waitReports = new WaitReports();
   /** Set by the API layer, which knows the server's whole status. */
   report: (() => Promise<MemberReport>) | undefined;
   /** Set by the API layer too. The busiest owners come first. */
@@ -68,6 +70,32 @@ export class Inspection {
       ...peers.map(({ id }) => this.#queries.send(id, query, REPORT_WAIT_MS)),
     ]);
     return responses.flatMap((response) => response ?? []);
+  }
+
+  /**
+   * The locks that each holder waits for, by its fencing token, if its session reports that. Until
+   * the server with its stream responds, any session may be such a one, and so waits for nothing.
+   */
+  async waitsOf(holders: readonly { sessionId: bigint; czxid: bigint }[]): Promise<Map<bigint, string[]>> {
+    if (holders.length === 0) return new Map();
+    const sessionIds = [...new Set(holders.map(({ sessionId }) => sessionId))];
+    const responses = await this.queryAll({ sessionIds, holderTokens: holders.map(({ czxid }) => czxid) });
+    const isComplete = responses.length > this.#replica.levels.members.filter(({ connected }) => connected).length;
+    const sessions = responses.flatMap((response) => response.sessions);
+    const idsWith = (flag: 'reportsWaits' | 'connected'): Set<bigint> =>
+      new Set(sessions.flatMap(({ sessionId, client }) => (client?.[flag] === true ? sessionId : [])));
+    const [reporting, connected] = [idsWith('reportsWaits'), idsWith('connected')];
+    const waits = Map.groupBy(
+      responses.flatMap((response) => response.waits),
+      ({ token }) => token,
+    );
+    const found = new Map<bigint, string[]>();
+    for (const { sessionId, czxid } of holders) {
+      if (!reporting.has(sessionId) && (isComplete || connected.has(sessionId))) continue;
+      const own = waits.get(czxid)?.filter((wait) => wait.sessionId === sessionId);
+      found.set(czxid, [...new Set(own?.map(({ path }) => path))]);
+    }
+    return found;
   }
 
   /** Returns the owners of each member, or why they are missing. */
@@ -127,7 +155,7 @@ export class Inspection {
     return this.report().then((report) => ({ ...response, report }));
   }
 
-  #respond({ sessionIds = [], end, clients }: PeerQuery): PeerResponse {
+  #respond({ sessionIds = [], holderTokens = [], end, clients }: PeerQuery): PeerResponse {
     const serverId = this.#replica.membership.selfId;
     const sessions = sessionIds.flatMap((sessionId) => {
       const session = zxidFromBigint(sessionId);
@@ -146,7 +174,8 @@ export class Inspection {
           ]
         : [];
     });
-    if (clients === true) return { sessions, clients: this.#ownClients() };
-    return { sessions };
+    const waits = this.waitReports.find(sessionIds, holderTokens);
+    if (clients === true) return { sessions, waits, clients: this.#ownClients() };
+    return { sessions, waits };
   }
 }

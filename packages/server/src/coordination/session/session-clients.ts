@@ -10,6 +10,7 @@ export interface SessionClient {
   readonly protocol: string;
   readonly attachment: number;
   readonly isLease?: boolean;
+  readonly reportsWaits?: boolean;
 }
 
 const NAME_LENGTH_MAX = 128;

@@ -33,6 +33,7 @@ export interface StreamHello {
   /** True if the session should expire as soon as the client's side of the connection closes. */
   readonly endsWithConnection: boolean;
   readonly clientName?: string;
+  readonly reportsWaits?: boolean;
 }
 
 /** The server components needed to attach a session to a stream. */
@@ -98,6 +99,10 @@ export class StreamAttachment {
 
   get clientName(): string {
     return this.#hello?.clientName ?? '';
+  }
+
+  get reportsWaits(): boolean {
+    return this.#hello?.reportsWaits === true;
   }
 
   get attachment(): number {

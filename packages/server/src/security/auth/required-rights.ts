@@ -43,7 +43,7 @@ export const METHOD_NEEDS: ReadonlyMap<string, Need> = new Map([
   ...methods('zkl.v1.HistoryService', 'any grant', 'GetHistory'),
   ...methods('zkl.v1.RegisterService', 'any grant', 'Read', 'Write', 'Guess'),
   ...methods('zkl.v1.WatchService', 'any grant', 'Watch'),
-  ...methods('zkl.v1.SessionService', 'any grant', 'Open', 'Attach', 'Exchange'),
+  ...methods('zkl.v1.SessionService', 'any grant', 'Open', 'Attach', 'Exchange', 'ReportWaits'),
   // These also need the session's secret. A heartbeat needs more: see `Permit.checkHeartbeat`.
   ...methods('zkl.v1.SessionService', 'no wrong credentials', 'KeepAlive', 'Close'),
   ...methods('zkl.v1.LockService', 'any grant', 'Acquire', 'Renew'),

@@ -22,12 +22,13 @@ export function helloOf(
     handlesRollback: true,
   };
   if (session === undefined) return hello;
-  const { id, secret, endsWithConnection } = session;
+  const { id, secret, endsWithConnection, reportsWaits = false } = session;
   return {
     ...hello,
     session: { sessionId: toBigint(id), secret, lastSeenZxid: toBigint(seenHere) },
     attachment: attachment ?? session.nextAttachment(),
     endsWithConnection,
+    reportsWaits,
     clientName: options.name,
   };
 }

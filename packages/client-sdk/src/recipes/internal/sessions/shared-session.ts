@@ -1,6 +1,7 @@
 import { SESSION_TIMEOUT_MS_MAX } from '@zkl/wire';
 import { flag, integerOption } from '../../../base/options/validate.js';
-import { INTERNALS, type Internals } from '../../../client/internals.js';
+import { INTERNALS, REPORTS_WAITS, type Internals } from '../../../client/internals.js';
+import { HAS_ASYNC_CONTEXT } from '../../../engine/work/async-task-context.js';
 import type { Client } from '../../../client/api/client.js';
 import type { Session, SessionOptions } from '../../../client/api/session.js';
 import { deferredCloseOf, drainOf, internalsOf } from '../internals-of.js';
@@ -155,7 +156,8 @@ function sharedSessionOf(client: Pick<Client, 'session'>, options: SharedSession
   const known = sessions.get(client) ?? new Map<number, SharedSession>();
   const key = 2 * (timeoutMs ?? 0) + Number(endsWithConnection);
   if (!known.has(key)) {
-    known.set(key, new SharedSession(client, { timeoutMs, endsWithConnection }, () => known.delete(key)));
+    const sessionOptions = { timeoutMs, endsWithConnection, ...(HAS_ASYNC_CONTEXT && { [REPORTS_WAITS]: true }) };
+    known.set(key, new SharedSession(client, sessionOptions, () => known.delete(key)));
     sessions.set(client, known);
   }
   return known.get(key)!;

@@ -16,7 +16,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file zkl/v1/session.proto.
  */
 export const file_zkl_v1_session: GenFile = /*@__PURE__*/
-  fileDesc("ChR6a2wvdjEvc2Vzc2lvbi5wcm90bxIGemtsLnYxIlkKC09wZW5SZXF1ZXN0EiEKCHdyaXRlX2lkGAEgASgLMg8uemtsLnYxLldyaXRlSWQSEgoKdGltZW91dF9tcxgCIAEoDRITCgtzZWNyZXRfaGFzaBgDIAEoDCJeCgxPcGVuUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEhIKCnNlc3Npb25faWQYAiABKAQSEgoKdGltZW91dF9tcxgDIAEoDSJIChBLZWVwQWxpdmVSZXF1ZXN0EiMKB3Nlc3Npb24YASABKAsyEi56a2wudjEuU2Vzc2lvblJlZhIPCgdoaXN0b3J5GAIgASgMIk8KEUtlZXBBbGl2ZVJlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchISCgp0aW1lb3V0X21zGAIgASgNIlYKDENsb3NlUmVxdWVzdBIhCgh3cml0ZV9pZBgBIAEoCzIPLnprbC52MS5Xcml0ZUlkEiMKB3Nlc3Npb24YAiABKAsyEi56a2wudjEuU2Vzc2lvblJlZiJICg1DbG9zZVJlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIPCgdkZWxldGVkGAIgASgNIlUKDUF0dGFjaFJlcXVlc3QSIgoFaGVsbG8YASABKAsyEy56a2wudjEuQXR0YWNoSGVsbG8SEgoKb3BlcmF0aW9ucxgCIAEoDBIMCgRwaW5nGAMgASgEIlcKD0V4Y2hhbmdlUmVxdWVzdBIiCgVoZWxsbxgBIAEoCzITLnprbC52MS5BdHRhY2hIZWxsbxISCgpvcGVyYXRpb25zGAIgASgMEgwKBHN0YXkYAyABKAgi2wEKC0F0dGFjaEhlbGxvEiMKB3Nlc3Npb24YASABKAsyEi56a2wudjEuU2Vzc2lvblJlZhISCgphdHRhY2htZW50GAIgASgEEhYKDmxhc3Rfc2Vlbl96eGlkGAMgASgEEg4KBmxheW91dBgEIAEoDRINCgVjb2RlcxgFIAEoDRIPCgdoaXN0b3J5GAYgASgMEhwKFGVuZHNfd2l0aF9jb25uZWN0aW9uGAcgASgIEhgKEGhhbmRsZXNfcm9sbGJhY2sYCCABKAgSEwoLY2xpZW50X25hbWUYCSABKAkixwEKDkF0dGFjaFJlc3BvbnNlEiYKB3dlbGNvbWUYASABKAsyFS56a2wudjEuQXR0YWNoV2VsY29tZRIiCgZldmVudHMYAiADKAsyEi56a2wudjEuV2F0Y2hCYXRjaBIPCgdyZXBsaWVzGAMgASgMEgwKBHBvbmcYBCABKAQSJAoHZ29vZGJ5ZRgFIAEoCzITLnprbC52MS5FcnJvckRldGFpbBIkCgZsZWFkZXIYBiABKAsyFC56a2wudjEuQXR0YWNoTGVhZGVyIoABCgxBdHRhY2hMZWFkZXISEQoJbGVhZGVyX2lkGAEgASgNEg0KBWVwb2NoGAIgASgNEg8KB2hpc3RvcnkYAyABKAwSFAoMbWVtYmVyc196eGlkGAQgASgEEicKB21lbWJlcnMYBSADKAsyFi56a2wudjEuTWVtYmVyRW5kcG9pbnQiNAoOTWVtYmVyRW5kcG9pbnQSEQoJc2VydmVyX2lkGAEgASgNEg8KB2FkZHJlc3MYAiABKAkingIKDUF0dGFjaFdlbGNvbWUSJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEhIKCnRpbWVvdXRfbXMYAiABKA0SDgoGbGF5b3V0GAMgASgNEhcKD3ZhbHVlX2J5dGVzX21heBgEIAEoDRIXCg93cml0ZV9ieXRlc19tYXgYBSABKA0SHwoXZW5kc193aXRoX2Nvbm5lY3Rpb25fbXMYBiABKA0SFgoOdG9rZW5faG9sZHNfbXMYByABKA0SGwoTc3VwcG9ydHNfYXdhaXRfdHVybhgIIAEoCBIQCghjbG9ja19tcxgJIAEoARInCh9zdXBwb3J0c19jcmVhdGVfd2l0aF9jb250YWluZXJzGAogASgIMrcCCg5TZXNzaW9uU2VydmljZRIxCgRPcGVuEhMuemtsLnYxLk9wZW5SZXF1ZXN0GhQuemtsLnYxLk9wZW5SZXNwb25zZRJACglLZWVwQWxpdmUSGC56a2wudjEuS2VlcEFsaXZlUmVxdWVzdBoZLnprbC52MS5LZWVwQWxpdmVSZXNwb25zZRI0CgVDbG9zZRIULnprbC52MS5DbG9zZVJlcXVlc3QaFS56a2wudjEuQ2xvc2VSZXNwb25zZRI7CgZBdHRhY2gSFS56a2wudjEuQXR0YWNoUmVxdWVzdBoWLnprbC52MS5BdHRhY2hSZXNwb25zZSgBMAESPQoIRXhjaGFuZ2USFy56a2wudjEuRXhjaGFuZ2VSZXF1ZXN0GhYuemtsLnYxLkF0dGFjaFJlc3BvbnNlMAFCDloMemtsL3YxO3prbHYxYgZwcm90bzM", [file_zkl_v1_common, file_zkl_v1_watch]);
+  fileDesc("ChR6a2wvdjEvc2Vzc2lvbi5wcm90bxIGemtsLnYxIlkKC09wZW5SZXF1ZXN0EiEKCHdyaXRlX2lkGAEgASgLMg8uemtsLnYxLldyaXRlSWQSEgoKdGltZW91dF9tcxgCIAEoDRITCgtzZWNyZXRfaGFzaBgDIAEoDCJeCgxPcGVuUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEhIKCnNlc3Npb25faWQYAiABKAQSEgoKdGltZW91dF9tcxgDIAEoDSJIChBLZWVwQWxpdmVSZXF1ZXN0EiMKB3Nlc3Npb24YASABKAsyEi56a2wudjEuU2Vzc2lvblJlZhIPCgdoaXN0b3J5GAIgASgMIk8KEUtlZXBBbGl2ZVJlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchISCgp0aW1lb3V0X21zGAIgASgNIlYKDENsb3NlUmVxdWVzdBIhCgh3cml0ZV9pZBgBIAEoCzIPLnprbC52MS5Xcml0ZUlkEiMKB3Nlc3Npb24YAiABKAsyEi56a2wudjEuU2Vzc2lvblJlZiJICg1DbG9zZVJlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIPCgdkZWxldGVkGAIgASgNIm0KElJlcG9ydFdhaXRzUmVxdWVzdBIjCgdzZXNzaW9uGAEgASgLMhIuemtsLnYxLlNlc3Npb25SZWYSDwoHaGlzdG9yeRgCIAEoDBIhCgV3YWl0cxgDIAMoCzISLnprbC52MS5OZXN0ZWRXYWl0IioKCk5lc3RlZFdhaXQSDAoEcGF0aBgBIAEoCRIOCgZ0b2tlbnMYAiADKAQiYAoTUmVwb3J0V2FpdHNSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISIQoGY3ljbGVzGAIgAygLMhEuemtsLnYxLkxvY2tDeWNsZSIuCglMb2NrQ3ljbGUSDQoFcGF0aHMYASADKAkSEgoKbG9ja19jb3VudBgCIAEoDSJVCg1BdHRhY2hSZXF1ZXN0EiIKBWhlbGxvGAEgASgLMhMuemtsLnYxLkF0dGFjaEhlbGxvEhIKCm9wZXJhdGlvbnMYAiABKAwSDAoEcGluZxgDIAEoBCJXCg9FeGNoYW5nZVJlcXVlc3QSIgoFaGVsbG8YASABKAsyEy56a2wudjEuQXR0YWNoSGVsbG8SEgoKb3BlcmF0aW9ucxgCIAEoDBIMCgRzdGF5GAMgASgIIvIBCgtBdHRhY2hIZWxsbxIjCgdzZXNzaW9uGAEgASgLMhIuemtsLnYxLlNlc3Npb25SZWYSEgoKYXR0YWNobWVudBgCIAEoBBIWCg5sYXN0X3NlZW5fenhpZBgDIAEoBBIOCgZsYXlvdXQYBCABKA0SDQoFY29kZXMYBSABKA0SDwoHaGlzdG9yeRgGIAEoDBIcChRlbmRzX3dpdGhfY29ubmVjdGlvbhgHIAEoCBIYChBoYW5kbGVzX3JvbGxiYWNrGAggASgIEhMKC2NsaWVudF9uYW1lGAkgASgJEhUKDXJlcG9ydHNfd2FpdHMYCiABKAgixwEKDkF0dGFjaFJlc3BvbnNlEiYKB3dlbGNvbWUYASABKAsyFS56a2wudjEuQXR0YWNoV2VsY29tZRIiCgZldmVudHMYAiADKAsyEi56a2wudjEuV2F0Y2hCYXRjaBIPCgdyZXBsaWVzGAMgASgMEgwKBHBvbmcYBCABKAQSJAoHZ29vZGJ5ZRgFIAEoCzITLnprbC52MS5FcnJvckRldGFpbBIkCgZsZWFkZXIYBiABKAsyFC56a2wudjEuQXR0YWNoTGVhZGVyIoABCgxBdHRhY2hMZWFkZXISEQoJbGVhZGVyX2lkGAEgASgNEg0KBWVwb2NoGAIgASgNEg8KB2hpc3RvcnkYAyABKAwSFAoMbWVtYmVyc196eGlkGAQgASgEEicKB21lbWJlcnMYBSADKAsyFi56a2wudjEuTWVtYmVyRW5kcG9pbnQiNAoOTWVtYmVyRW5kcG9pbnQSEQoJc2VydmVyX2lkGAEgASgNEg8KB2FkZHJlc3MYAiABKAkingIKDUF0dGFjaFdlbGNvbWUSJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEhIKCnRpbWVvdXRfbXMYAiABKA0SDgoGbGF5b3V0GAMgASgNEhcKD3ZhbHVlX2J5dGVzX21heBgEIAEoDRIXCg93cml0ZV9ieXRlc19tYXgYBSABKA0SHwoXZW5kc193aXRoX2Nvbm5lY3Rpb25fbXMYBiABKA0SFgoOdG9rZW5faG9sZHNfbXMYByABKA0SGwoTc3VwcG9ydHNfYXdhaXRfdHVybhgIIAEoCBIQCghjbG9ja19tcxgJIAEoARInCh9zdXBwb3J0c19jcmVhdGVfd2l0aF9jb250YWluZXJzGAogASgIMoQDCg5TZXNzaW9uU2VydmljZRIxCgRPcGVuEhMuemtsLnYxLk9wZW5SZXF1ZXN0GhQuemtsLnYxLk9wZW5SZXNwb25zZRJACglLZWVwQWxpdmUSGC56a2wudjEuS2VlcEFsaXZlUmVxdWVzdBoZLnprbC52MS5LZWVwQWxpdmVSZXNwb25zZRI0CgVDbG9zZRIULnprbC52MS5DbG9zZVJlcXVlc3QaFS56a2wudjEuQ2xvc2VSZXNwb25zZRJLCgtSZXBvcnRXYWl0cxIaLnprbC52MS5SZXBvcnRXYWl0c1JlcXVlc3QaGy56a2wudjEuUmVwb3J0V2FpdHNSZXNwb25zZSIDkAICEjsKBkF0dGFjaBIVLnprbC52MS5BdHRhY2hSZXF1ZXN0GhYuemtsLnYxLkF0dGFjaFJlc3BvbnNlKAEwARI9CghFeGNoYW5nZRIXLnprbC52MS5FeGNoYW5nZVJlcXVlc3QaFi56a2wudjEuQXR0YWNoUmVzcG9uc2UwAUIOWgx6a2wvdjE7emtsdjFiBnByb3RvMw", [file_zkl_v1_common, file_zkl_v1_watch]);
 
 /**
  * @generated from message zkl.v1.OpenRequest
@@ -176,6 +176,115 @@ export const CloseResponseSchema: GenMessage<CloseResponse> = /*@__PURE__*/
   messageDesc(file_zkl_v1_session, 5);
 
 /**
+ * @generated from message zkl.v1.ReportWaitsRequest
+ */
+export type ReportWaitsRequest = Message<"zkl.v1.ReportWaitsRequest"> & {
+  /**
+   * @generated from field: zkl.v1.SessionRef session = 1;
+   */
+  session?: SessionRef | undefined;
+
+  /**
+   * As in KeepAliveRequest.
+   *
+   * @generated from field: bytes history = 2;
+   */
+  history: Uint8Array;
+
+  /**
+   * At most 16,384 units: 32 for each entry, 1 for each character of its path, 8 for each token.
+   *
+   * @generated from field: repeated zkl.v1.NestedWait waits = 3;
+   */
+  waits: NestedWait[];
+};
+
+/**
+ * Describes the message zkl.v1.ReportWaitsRequest.
+ * Use `create(ReportWaitsRequestSchema)` to create a new message.
+ */
+export const ReportWaitsRequestSchema: GenMessage<ReportWaitsRequest> = /*@__PURE__*/
+  messageDesc(file_zkl_v1_session, 6);
+
+/**
+ * NestedWait names the holders of locks or permits that wait for one further lock or semaphore.
+ *
+ * @generated from message zkl.v1.NestedWait
+ */
+export type NestedWait = Message<"zkl.v1.NestedWait"> & {
+  /**
+   * @generated from field: string path = 1;
+   */
+  path: string;
+
+  /**
+   * The fencing tokens of the holders.
+   *
+   * @generated from field: repeated uint64 tokens = 2;
+   */
+  tokens: bigint[];
+};
+
+/**
+ * Describes the message zkl.v1.NestedWait.
+ * Use `create(NestedWaitSchema)` to create a new message.
+ */
+export const NestedWaitSchema: GenMessage<NestedWait> = /*@__PURE__*/
+  messageDesc(file_zkl_v1_session, 7);
+
+/**
+ * @generated from message zkl.v1.ReportWaitsResponse
+ */
+export type ReportWaitsResponse = Message<"zkl.v1.ReportWaitsResponse"> & {
+  /**
+   * @generated from field: zkl.v1.ResponseHeader header = 1;
+   */
+  header?: ResponseHeader | undefined;
+
+  /**
+   * Up to 5, from a scan that can be some seconds old, and so may lack this report.
+   *
+   * @generated from field: repeated zkl.v1.LockCycle cycles = 2;
+   */
+  cycles: LockCycle[];
+};
+
+/**
+ * Describes the message zkl.v1.ReportWaitsResponse.
+ * Use `create(ReportWaitsResponseSchema)` to create a new message.
+ */
+export const ReportWaitsResponseSchema: GenMessage<ReportWaitsResponse> = /*@__PURE__*/
+  messageDesc(file_zkl_v1_session, 8);
+
+/**
+ * LockCycle is a group of locks whose holders wait for each other.
+ *
+ * @generated from message zkl.v1.LockCycle
+ */
+export type LockCycle = Message<"zkl.v1.LockCycle"> & {
+  /**
+   * Up to 5 of the locks that the caller may read, in waiting order.
+   *
+   * @generated from field: repeated string paths = 1;
+   */
+  paths: string[];
+
+  /**
+   * The number of its locks. A cycle of one is a semaphore whose holders wait for further permits.
+   *
+   * @generated from field: uint32 lock_count = 2;
+   */
+  lockCount: number;
+};
+
+/**
+ * Describes the message zkl.v1.LockCycle.
+ * Use `create(LockCycleSchema)` to create a new message.
+ */
+export const LockCycleSchema: GenMessage<LockCycle> = /*@__PURE__*/
+  messageDesc(file_zkl_v1_session, 9);
+
+/**
  * AttachRequest carries a hello (in the first request, and only there), operations, or a ping.
  *
  * @generated from message zkl.v1.AttachRequest
@@ -206,7 +315,7 @@ export type AttachRequest = Message<"zkl.v1.AttachRequest"> & {
  * Use `create(AttachRequestSchema)` to create a new message.
  */
 export const AttachRequestSchema: GenMessage<AttachRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_session, 6);
+  messageDesc(file_zkl_v1_session, 10);
 
 /**
  * @generated from message zkl.v1.ExchangeRequest
@@ -239,7 +348,7 @@ export type ExchangeRequest = Message<"zkl.v1.ExchangeRequest"> & {
  * Use `create(ExchangeRequestSchema)` to create a new message.
  */
 export const ExchangeRequestSchema: GenMessage<ExchangeRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_session, 7);
+  messageDesc(file_zkl_v1_session, 11);
 
 /**
  * AttachHello opens a stream.
@@ -314,6 +423,14 @@ export type AttachHello = Message<"zkl.v1.AttachHello"> & {
    * @generated from field: string client_name = 9;
    */
   clientName: string;
+
+  /**
+   * Independent tasks share the session, so in the search for deadlocks its holders wait only for
+   * what ReportWaits names. Otherwise each of them waits for all that the session waits for.
+   *
+   * @generated from field: bool reports_waits = 10;
+   */
+  reportsWaits: boolean;
 };
 
 /**
@@ -321,7 +438,7 @@ export type AttachHello = Message<"zkl.v1.AttachHello"> & {
  * Use `create(AttachHelloSchema)` to create a new message.
  */
 export const AttachHelloSchema: GenMessage<AttachHello> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_session, 8);
+  messageDesc(file_zkl_v1_session, 12);
 
 /**
  * AttachResponse carries a welcome (the first response), replies and events, a pong, or a goodbye
@@ -382,7 +499,7 @@ export type AttachResponse = Message<"zkl.v1.AttachResponse"> & {
  * Use `create(AttachResponseSchema)` to create a new message.
  */
 export const AttachResponseSchema: GenMessage<AttachResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_session, 9);
+  messageDesc(file_zkl_v1_session, 13);
 
 /**
  * @generated from message zkl.v1.AttachLeader
@@ -431,7 +548,7 @@ export type AttachLeader = Message<"zkl.v1.AttachLeader"> & {
  * Use `create(AttachLeaderSchema)` to create a new message.
  */
 export const AttachLeaderSchema: GenMessage<AttachLeader> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_session, 10);
+  messageDesc(file_zkl_v1_session, 14);
 
 /**
  * MemberEndpoint says where clients reach a member.
@@ -457,7 +574,7 @@ export type MemberEndpoint = Message<"zkl.v1.MemberEndpoint"> & {
  * Use `create(MemberEndpointSchema)` to create a new message.
  */
 export const MemberEndpointSchema: GenMessage<MemberEndpoint> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_session, 11);
+  messageDesc(file_zkl_v1_session, 15);
 
 /**
  * AttachWelcome is the server's response to a hello.
@@ -546,7 +663,7 @@ export type AttachWelcome = Message<"zkl.v1.AttachWelcome"> & {
  * Use `create(AttachWelcomeSchema)` to create a new message.
  */
 export const AttachWelcomeSchema: GenMessage<AttachWelcome> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_session, 12);
+  messageDesc(file_zkl_v1_session, 16);
 
 /**
  * SessionService tracks which clients are alive. A session owns ephemeral znodes, which are all
@@ -586,6 +703,19 @@ export const SessionService: GenService<{
     methodKind: "unary";
     input: typeof CloseRequestSchema;
     output: typeof CloseResponseSchema;
+  },
+  /**
+   * Tells the server which of the session's lock holders have waited for other locks for 10 s, and
+   * returns the possible deadlocks that they are part of. A report replaces the previous one, is
+   * kept in this server's memory for 10 s, and counts only with AttachHello.reports_waits. It is
+   * not a heartbeat.
+   *
+   * @generated from rpc zkl.v1.SessionService.ReportWaits
+   */
+  reportWaits: {
+    methodKind: "unary";
+    input: typeof ReportWaitsRequestSchema;
+    output: typeof ReportWaitsResponseSchema;
   },
   /**
    * Opens a bidirectional stream for one client. Operations are pipelined and run in order, and

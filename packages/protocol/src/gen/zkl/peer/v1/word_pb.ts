@@ -16,7 +16,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file zkl/peer/v1/word.proto.
  */
 export const file_zkl_peer_v1_word: GenFile = /*@__PURE__*/
-  fileDesc("ChZ6a2wvcGVlci92MS93b3JkLnByb3RvEgt6a2wucGVlci52MSLdBAoEV29yZBIYCg5rZWVwX2NhbmRpZGF0ZRgBIAEoDEgAEhgKDmNhbmRpZGF0ZV9rZXB0GAIgASgMSAASFwoNcHJlcGFyZV9sZXZlbBgDIAEoDUgAEhgKDmxldmVsX3ByZXBhcmVkGAQgASgNSAASOAoQY29ubmVjdGlvbl9lbmRlZBgFIAEoCzIcLnprbC5wZWVyLnYxLkNvbm5lY3Rpb25FbmRlZEgAEjIKDWRpZ2VzdF9yZXBvcnQYBiABKAsyGS56a2wucGVlci52MS5EaWdlc3RSZXBvcnRIABI0ChBkaWdlc3RfY29uZmlybWVkGAcgASgLMhguemtsLnBlZXIudjEuU3RhdGVEaWdlc3RIABI0Cg5maXRuZXNzX3JlcG9ydBgIIAEoCzIaLnprbC5wZWVyLnYxLkZpdG5lc3NSZXBvcnRIABIcChJwcm9tb3Rpb25fb2JzdGFjbGUYCSABKAlIABISCghzdG9wcGluZxgKIAEoCEgAEiMKBXF1ZXJ5GBAgASgLMhIuemtsLnBlZXIudjEuUXVlcnlIABI0Cg5xdWVyeV9yZXNwb25zZRgRIAEoCzIaLnprbC5wZWVyLnYxLlF1ZXJ5UmVzcG9uc2VIABI0Cg5zZXNzaW9uX3Rva2VucxgSIAEoCzIaLnprbC5wZWVyLnYxLlNlc3Npb25Ub2tlbnNIABIVCgtwcm90ZWN0aW9ucxgYIAEoDEgAEjIKDW93bmVyX2NoYXJnZXMYGiABKAsyGS56a2wucGVlci52MS5Pd25lckNoYXJnZXNIAEIGCgR3aGF0IkgKDERpZ2VzdFJlcG9ydBInCgVzdGF0ZRgBIAEoCzIYLnprbC5wZWVyLnYxLlN0YXRlRGlnZXN0Eg8KB3dpdG5lc3MYAiABKAgiTQoNRml0bmVzc1JlcG9ydBIRCgljb25uZWN0ZWQYASADKA0SFgoOZGF0YV9ieXRlc19tYXgYAiABKAQSEQoJd2l0aGRyYXduGAMgASgIIlUKD0Nvbm5lY3Rpb25FbmRlZBIVCg1zZXNzaW9uX2Vwb2NoGAEgASgNEhcKD3Nlc3Npb25fY291bnRlchgCIAEoDRISCgphdHRhY2htZW50GAMgASgEIlYKBVF1ZXJ5EgoKAmlkGAEgASgNEg4KBnJlcG9ydBgCIAEoCBITCgtzZXNzaW9uX2lkcxgDIAMoBBILCgNlbmQYBCABKAgSDwoHY2xpZW50cxgFIAEoCCKQAQoNUXVlcnlSZXNwb25zZRIKCgJpZBgBIAEoDRIkCgZyZXBvcnQYAiABKAsyFC56a2wudjEuTWVtYmVyUmVwb3J0EiUKCHNlc3Npb25zGAMgAygLMhMuemtsLnYxLlNlc3Npb25JbmZvEiYKB2NsaWVudHMYBCABKAsyFS56a2wudjEuU2VydmVyQ2xpZW50cyI7Cg1TZXNzaW9uVG9rZW5zEioKB2VudHJpZXMYASADKAsyGS56a2wucGVlci52MS5TZXNzaW9uVG9rZW4iPgoMU2Vzc2lvblRva2VuEhIKCnNlc3Npb25faWQYASABKAQSDAoEaGFzaBgCIAEoCRIMCgR6eGlkGAMgASgEIlgKDE93bmVyQ2hhcmdlcxIOCgZjYWxsZXIYASABKAkSDwoHYWRkcmVzcxgCIAEoCRITCgtzZXNzaW9uX2lkcxgDIAMoBBISCgpjbGllbnRfaWRzGAQgAygJYgZwcm90bzM", [file_zkl_peer_v1_about, file_zkl_v1_inspect]);
+  fileDesc("ChZ6a2wvcGVlci92MS93b3JkLnByb3RvEgt6a2wucGVlci52MSLdBAoEV29yZBIYCg5rZWVwX2NhbmRpZGF0ZRgBIAEoDEgAEhgKDmNhbmRpZGF0ZV9rZXB0GAIgASgMSAASFwoNcHJlcGFyZV9sZXZlbBgDIAEoDUgAEhgKDmxldmVsX3ByZXBhcmVkGAQgASgNSAASOAoQY29ubmVjdGlvbl9lbmRlZBgFIAEoCzIcLnprbC5wZWVyLnYxLkNvbm5lY3Rpb25FbmRlZEgAEjIKDWRpZ2VzdF9yZXBvcnQYBiABKAsyGS56a2wucGVlci52MS5EaWdlc3RSZXBvcnRIABI0ChBkaWdlc3RfY29uZmlybWVkGAcgASgLMhguemtsLnBlZXIudjEuU3RhdGVEaWdlc3RIABI0Cg5maXRuZXNzX3JlcG9ydBgIIAEoCzIaLnprbC5wZWVyLnYxLkZpdG5lc3NSZXBvcnRIABIcChJwcm9tb3Rpb25fb2JzdGFjbGUYCSABKAlIABISCghzdG9wcGluZxgKIAEoCEgAEiMKBXF1ZXJ5GBAgASgLMhIuemtsLnBlZXIudjEuUXVlcnlIABI0Cg5xdWVyeV9yZXNwb25zZRgRIAEoCzIaLnprbC5wZWVyLnYxLlF1ZXJ5UmVzcG9uc2VIABI0Cg5zZXNzaW9uX3Rva2VucxgSIAEoCzIaLnprbC5wZWVyLnYxLlNlc3Npb25Ub2tlbnNIABIVCgtwcm90ZWN0aW9ucxgYIAEoDEgAEjIKDW93bmVyX2NoYXJnZXMYGiABKAsyGS56a2wucGVlci52MS5Pd25lckNoYXJnZXNIAEIGCgR3aGF0IkgKDERpZ2VzdFJlcG9ydBInCgVzdGF0ZRgBIAEoCzIYLnprbC5wZWVyLnYxLlN0YXRlRGlnZXN0Eg8KB3dpdG5lc3MYAiABKAgiTQoNRml0bmVzc1JlcG9ydBIRCgljb25uZWN0ZWQYASADKA0SFgoOZGF0YV9ieXRlc19tYXgYAiABKAQSEQoJd2l0aGRyYXduGAMgASgIIlUKD0Nvbm5lY3Rpb25FbmRlZBIVCg1zZXNzaW9uX2Vwb2NoGAEgASgNEhcKD3Nlc3Npb25fY291bnRlchgCIAEoDRISCgphdHRhY2htZW50GAMgASgEIm0KBVF1ZXJ5EgoKAmlkGAEgASgNEg4KBnJlcG9ydBgCIAEoCBITCgtzZXNzaW9uX2lkcxgDIAMoBBILCgNlbmQYBCABKAgSDwoHY2xpZW50cxgFIAEoCBIVCg1ob2xkZXJfdG9rZW5zGAYgAygEIrgBCg1RdWVyeVJlc3BvbnNlEgoKAmlkGAEgASgNEiQKBnJlcG9ydBgCIAEoCzIULnprbC52MS5NZW1iZXJSZXBvcnQSJQoIc2Vzc2lvbnMYAyADKAsyEy56a2wudjEuU2Vzc2lvbkluZm8SJgoHY2xpZW50cxgEIAEoCzIVLnprbC52MS5TZXJ2ZXJDbGllbnRzEiYKBXdhaXRzGAUgAygLMhcuemtsLnBlZXIudjEuSG9sZGVyV2FpdCI9CgpIb2xkZXJXYWl0EhIKCnNlc3Npb25faWQYASABKAQSDQoFdG9rZW4YAiABKAQSDAoEcGF0aBgDIAEoCSI7Cg1TZXNzaW9uVG9rZW5zEioKB2VudHJpZXMYASADKAsyGS56a2wucGVlci52MS5TZXNzaW9uVG9rZW4iPgoMU2Vzc2lvblRva2VuEhIKCnNlc3Npb25faWQYASABKAQSDAoEaGFzaBgCIAEoCRIMCgR6eGlkGAMgASgEIlgKDE93bmVyQ2hhcmdlcxIOCgZjYWxsZXIYASABKAkSDwoHYWRkcmVzcxgCIAEoCRITCgtzZXNzaW9uX2lkcxgDIAMoBBISCgpjbGllbnRfaWRzGAQgAygJYgZwcm90bzM", [file_zkl_peer_v1_about, file_zkl_v1_inspect]);
 
 /**
  * Word is a control message between servers (peer protocol version 2 and later). Control messages
@@ -283,6 +283,13 @@ export type Query = Message<"zkl.peer.v1.Query"> & {
    * @generated from field: bool clients = 5;
    */
   clients: boolean;
+
+  /**
+   * Asks for the reported waits of these holders in those sessions, by fencing token.
+   *
+   * @generated from field: repeated uint64 holder_tokens = 6;
+   */
+  holderTokens: bigint[];
 };
 
 /**
@@ -317,6 +324,11 @@ export type QueryResponse = Message<"zkl.peer.v1.QueryResponse"> & {
    * @generated from field: zkl.v1.ServerClients clients = 4;
    */
   clients?: ServerClients | undefined;
+
+  /**
+   * @generated from field: repeated zkl.peer.v1.HolderWait waits = 5;
+   */
+  waits: HolderWait[];
 };
 
 /**
@@ -325,6 +337,35 @@ export type QueryResponse = Message<"zkl.peer.v1.QueryResponse"> & {
  */
 export const QueryResponseSchema: GenMessage<QueryResponse> = /*@__PURE__*/
   messageDesc(file_zkl_peer_v1_word, 5);
+
+/**
+ * @generated from message zkl.peer.v1.HolderWait
+ */
+export type HolderWait = Message<"zkl.peer.v1.HolderWait"> & {
+  /**
+   * @generated from field: uint64 session_id = 1;
+   */
+  sessionId: bigint;
+
+  /**
+   * @generated from field: uint64 token = 2;
+   */
+  token: bigint;
+
+  /**
+   * The lock or semaphore that the holder waits for.
+   *
+   * @generated from field: string path = 3;
+   */
+  path: string;
+};
+
+/**
+ * Describes the message zkl.peer.v1.HolderWait.
+ * Use `create(HolderWaitSchema)` to create a new message.
+ */
+export const HolderWaitSchema: GenMessage<HolderWait> = /*@__PURE__*/
+  messageDesc(file_zkl_peer_v1_word, 6);
 
 /**
  * @generated from message zkl.peer.v1.SessionTokens
@@ -341,7 +382,7 @@ export type SessionTokens = Message<"zkl.peer.v1.SessionTokens"> & {
  * Use `create(SessionTokensSchema)` to create a new message.
  */
 export const SessionTokensSchema: GenMessage<SessionTokens> = /*@__PURE__*/
-  messageDesc(file_zkl_peer_v1_word, 6);
+  messageDesc(file_zkl_peer_v1_word, 7);
 
 /**
  * @generated from message zkl.peer.v1.SessionToken
@@ -372,7 +413,7 @@ export type SessionToken = Message<"zkl.peer.v1.SessionToken"> & {
  * Use `create(SessionTokenSchema)` to create a new message.
  */
 export const SessionTokenSchema: GenMessage<SessionToken> = /*@__PURE__*/
-  messageDesc(file_zkl_peer_v1_word, 7);
+  messageDesc(file_zkl_peer_v1_word, 8);
 
 /**
  * @generated from message zkl.peer.v1.OwnerCharges
@@ -406,5 +447,5 @@ export type OwnerCharges = Message<"zkl.peer.v1.OwnerCharges"> & {
  * Use `create(OwnerChargesSchema)` to create a new message.
  */
 export const OwnerChargesSchema: GenMessage<OwnerCharges> = /*@__PURE__*/
-  messageDesc(file_zkl_peer_v1_word, 8);
+  messageDesc(file_zkl_peer_v1_word, 9);
 
