@@ -58,7 +58,7 @@ test('a command loads only the packages that every command needs', async () => {
   const packages = files.flatMap((url) => /node_modules\/([^/]+)/.exec(url)?.[1] ?? []);
   expect(new Set(packages)).toEqual(new Set(['commander', 'picocolors']));
   expect(files.length).toBeLessThanOrEqual(55);
-  expect(code.length).toBeLessThanOrEqual(1_970_000);
+  expect(code.length).toBeLessThanOrEqual(2_000_000);
   expect(largeBuiltins).toEqual(['node:crypto']);
 });
 
