@@ -20,5 +20,6 @@ USER 10001:10001
 VOLUME /data
 EXPOSE 7001 7070
 # On up to four cores, V8's pool of background threads is sized by the cores. On a large host, such
-# a pool could exceed the container's PID limit, and Node.js would hang at startup.
-ENTRYPOINT ["sh", "-c", "[ $(nproc) -gt 4 ] || export NODE_OPTIONS=\"--v8-pool-size=0 $NODE_OPTIONS\"; exec zkl-server \"$@\"", "sh"]
+# a pool could exceed the container's PID limit, and Node.js would hang at startup. Only the
+# server gets --disable-sigusr1, with which `zkl` could not pass that signal on.
+ENTRYPOINT ["sh", "-c", "[ $(nproc) -gt 4 ] || export NODE_OPTIONS=\"--v8-pool-size=0 $NODE_OPTIONS\"; export NODE_OPTIONS=\"--disable-sigusr1 $NODE_OPTIONS\"; exec zkl-server \"$@\"", "sh"]

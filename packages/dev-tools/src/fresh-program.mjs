@@ -63,6 +63,8 @@ export async function freshProgram(source, directory = cache) {
  * @param {string} source
  */
 export async function runFresh(source) {
+  // Without a listener, this signal opens the debugger of Node.js.
+  process.on('SIGUSR1', () => undefined);
   const [program, server] = await Promise.all([
     freshProgram(source),
     freshProgram('packages/server/src/bin/zkl-server.ts'),

@@ -37,7 +37,7 @@ describe.runIf(canContain)('as process 1', () => {
     expect(printed.stderr).not.toContain('docker run --init');
   });
 
-  test.each(['TERM', 'INT'] as const)(
+  test.each(['TERM', 'INT', 'USR1', 'USR2'] as const)(
     'lock forwards SIG%s once, and exits with the code of its command',
     async (name) => {
       const script = `trap 'echo got; exit 7' ${name}; echo working; while :; do sleep 1; done`;

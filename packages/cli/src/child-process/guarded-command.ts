@@ -14,7 +14,7 @@ import { spawnProgram } from './spawn-program.js';
  * job; before the first line, it finds the job by the marker alone. Each process is stopped first,
  * so that it cannot fork in the meantime.
  */
-const GUARD = `trap '' HUP INT QUIT TERM
+const GUARD = `trap '' HUP INT QUIT TERM USR1 USR2
 read -r first session
 pids=$first
 while read -r line; do [ "$line" = done ] && exit; pids=$line; done

@@ -4,14 +4,14 @@ import { existsSync } from 'node:fs';
 const ODD_VARIABLES = '_ZKL_ODD_VARIABLES';
 
 /**
- * Runs its arguments, forwards termination signals, and exits with their code. `wait` also reaps
+ * Runs its arguments, forwards signals, and exits with their code. `wait` also reaps
  * orphans. A terminal sends Ctrl-C to both processes, and a forwarded one would count as a second.
  * A background command would get /dev/null as its input, unless that is redirected.
  */
 const INIT = `exec 3<&0
 "$@" <&3 3<&- &
 child=$!
-for name in HUP INT QUIT TERM; do trap "signalled=1; kill -s $name $child 2>/dev/null" $name; done
+for name in HUP INT QUIT TERM USR1 USR2; do trap "signalled=1; kill -s $name $child 2>/dev/null" $name; done
 [ -t 0 ] && trap signalled=1 INT QUIT
 while signalled=; wait $child; code=$?; [ "$signalled" ]; do :; done
 exit $code`;

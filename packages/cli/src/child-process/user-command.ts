@@ -5,8 +5,10 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { redactText, programOf } from '@zkl/client-sdk/internal/tools';
 import type { Output } from '../output/output.js';
 import { CommandError, EXIT_FAILED } from '../output/explain-error.js';
+import { PROGRAM_SIGNALS } from '../framework/program-signals.js';
 import type { TerminationSignals } from '../framework/termination-signals.js';
 import { type CommandEnd, GuardedCommand } from './guarded-command.js';
+import { send } from './kill-process-tree.js';
 
 /** A terminal sends these signals to its whole foreground process group. */
 const BY_TERMINAL: ReadonlySet<string> = new Set(['SIGINT', 'SIGQUIT']);
@@ -71,6 +73,12 @@ export async function runUserCommand(words: readonly string[], options: UserComm
   const onInterrupt = (): void => command.kill('SIGINT');
   const stopRelaying = interruptions?.relayTo(relay);
   if (interruptions === undefined) signal.addEventListener('abort', onInterrupt, { once: true });
+  // Only the command gets these, because they would kill its children that have no handler.
+  const passOn = (name: NodeJS.Signals): void => {
+    const { pid, exitCode, signalCode } = command.child;
+    if (pid !== undefined && (exitCode ?? signalCode) === null) send(pid, name);
+  };
+  for (const name of PROGRAM_SIGNALS) process.on(name, passOn);
   try {
     const ended = command.wait((pids) =>
       output.note(
@@ -90,6 +98,7 @@ export async function runUserCommand(words: readonly string[], options: UserComm
   } finally {
     stopRelaying?.();
     clearTimeout(grace);
+    for (const name of PROGRAM_SIGNALS) process.off(name, passOn);
     signal.removeEventListener('abort', onInterrupt);
   }
 }

@@ -1,5 +1,6 @@
 import { EXIT_INTERRUPTED } from '../output/explain-error.js';
 import { dieIfFileCallPending } from './exit-if-hung.js';
+import { PROGRAM_SIGNALS } from './program-signals.js';
 
 /** The termination signals: Ctrl-C, `kill`, a closed terminal, and Ctrl-\. */
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const satisfies readonly NodeJS.Signals[];
@@ -14,7 +15,7 @@ export class TerminationSignals implements Disposable {
   #relay: ((name: NodeJS.Signals) => void) | undefined;
 
   constructor() {
-    for (const name of SIGNALS) process.on(name, this.#onSignal);
+    for (const name of SIGNALS) if (!PROGRAM_SIGNALS.includes(name)) process.on(name, this.#onSignal);
   }
 
   /** Aborted by the first termination signal. */

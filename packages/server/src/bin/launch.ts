@@ -6,6 +6,10 @@
  */
 import { nodeVersionProblem } from '../base/process/nodejs-version.js';
 
+// Log rotation sends this signal. Without a listener, Node.js would open its debugger, which gives
+// every local user the keys and the data.
+process.on('SIGUSR1', () => undefined);
+
 const problem = nodeVersionProblem();
 if (problem === undefined) {
   const { enableCompileCache } = await import('../base/process/compile-cache.js');

@@ -5,6 +5,8 @@ import { availableParallelism } from 'node:os';
  * server cannot set them for itself. The files in `deploy` repeat them.
  */
 export const SERVER_NODE_FLAGS: readonly string[] = [
+  // SIGUSR1 would open the debugger if it came before the program has installed its listener.
+  '--disable-sigusr1',
   // Limits V8's young generation to 32 MiB, which Node.js would let grow to 128 MiB.
   '--max-semi-space-size=16',
   // Gives V8 one background thread fewer than there are cores. On a small machine, the default of

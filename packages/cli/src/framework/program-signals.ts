@@ -1,0 +1,16 @@
+import { isatty } from 'node:tty';
+
+/** A terminal that has been closed no longer looks like one, so this is decided at the start. */
+const hasTerminal = [0, 1, 2].some((descriptor) => isatty(descriptor));
+
+/**
+ * The signals that ask a user's program to reopen its logs or to reload, and that `zkl` only passes
+ * on. On a terminal, and on Windows, SIGHUP means instead that the window was closed.
+ */
+export const PROGRAM_SIGNALS: readonly NodeJS.Signals[] =
+  process.platform === 'win32' ? [] : ['SIGUSR1', 'SIGUSR2', ...(hasTerminal ? [] : (['SIGHUP'] as const))];
+
+/** Without a listener, SIGUSR1 opens the debugger of Node.js, and the others end the process. */
+export function ignoreProgramSignals(): void {
+  for (const name of PROGRAM_SIGNALS) process.on(name, () => undefined);
+}
