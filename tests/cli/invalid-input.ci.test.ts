@@ -49,7 +49,7 @@ describe.skipIf(process.platform !== 'linux')('standard input', () => {
   test.for([
     '$Z create /refused < lines',
     'cat lines | $Z create /refused --json',
-    ': | $Z create /refused',
+    'printf x | $Z create /refused',
     // The writer is silent until zkl has exited.
     'mkfifo silent; $Z create /refused 0<> silent',
   ])('makes `create` without data fail in `%s`', async (script) => {
@@ -71,7 +71,8 @@ describe.skipIf(process.platform !== 'linux')('standard input', () => {
   test.for([
     'while read name; do $Z create /loop-$name x >/dev/null; echo $name; done < lines',
     'cat lines | while read name; do $Z get /flag >/dev/null; echo $name; done',
-    'cat lines | while read name; do $Z create /refused 2>/dev/null; echo $name; done',
+    // After the last line the pipe is empty and closed, so that round creates the znode.
+    'cat lines | while read name; do $Z create /last >/dev/null 2>&1; echo $name; done',
     "printf '%s\\n' \"$Z create /refused 2>/dev/null\" 'cat lines' | bash",
     'cat lines | while read name; do $Z create /null-$name </dev/null >/dev/null; echo $name; done',
     '{ $Z get /flag >/dev/null; cat; } < lines',

@@ -2,6 +2,7 @@ import { fstatSync } from 'node:fs';
 import { finished } from 'node:stream/promises';
 import { setImmediate, setTimeout as delay } from 'node:timers/promises';
 import { UsageError } from '../output/explain-error.js';
+import { isInputPipeDrained } from './poll-input-pipe.js';
 
 /** How long data may take to appear. Windows reads a pipe in another thread. */
 const FIRST_READ_MS = 50;
@@ -11,7 +12,7 @@ const DISCARD_MS = 1_000;
 /**
  * For a command that would store no data, although its standard input may have been meant as that.
  *
- * @throws UsageError if the input is a pipeline, or has data.
+ * @throws UsageError if the input has data, or is a pipe that stays open.
  */
 export async function refuseIgnoredInput(): Promise<void> {
   if (!(await mayHaveData())) return;
@@ -23,8 +24,8 @@ export async function refuseIgnoredInput(): Promise<void> {
 
 async function mayHaveData(): Promise<boolean> {
   const stats = fstatSync(0);
-  // Node.js cannot peek, and a loop or a shell that shares a pipeline would lose its next lines.
-  if (stats.isFIFO() && process.platform !== 'win32') return true;
+  // A pipe is never read, because a loop or a shell that shares it would lose its next lines.
+  if (stats.isFIFO() && process.platform !== 'win32') return !isInputPipeDrained();
   if (stats.isFile()) return stats.size > 0;
   // By exclusion, because on Windows `isFIFO` and `isSocket` are false for a pipe.
   if (stats.isCharacterDevice()) return false;
