@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
-import { chmodSync, mkdirSync, readdirSync, statSync } from 'node:fs';
+import { chmodSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { type Site, startSite } from './transfer/transfer-site.js';
 
@@ -42,7 +42,28 @@ test("the user's own directory gets no .gitignore, but git ignores each secret t
     expect((await site.run(words)).stderr).toContain('was added to .git/info/exclude');
   expect(untracked()).toBe('ca.pem\n');
   expect((await site.run(['auth', 'token', 'app'])).code).toBe(0);
-  expect((await site.run(['backup', 'save', root])).stderr).not.toContain('git');
+});
+
+test.for(['with', 'without'])("%s git, backups in the user's directory are hidden, and nothing else", async (how) => {
+  const { root, untracked } = await newRepository();
+  writeFileSync(join(root, 'zkl-notes.md'), '');
+  writeFileSync(join(root, 'zkl.0123456789ab.part'), 'left by a killed save');
+  if (how === 'without') vi.stubEnv('PATH', root);
+  const [first, second] = [await site.run(['backup', 'save', root]), await site.run(['backup', 'save', root])];
+  vi.unstubAllEnvs();
+  expect([first.stderr, second.stderr]).toEqual([expect.stringContaining('is secret, so it was added'), '']);
+  expect(untracked()).toBe(`${how === 'with' ? '' : '.gitignore\n'}zkl-notes.md\n`);
+});
+
+test('git ignores what `backup follow` writes to an existing directory', async () => {
+  const { root, untracked } = await newRepository();
+  const abort = new AbortController();
+  await site.run(['backup', 'follow', root], {
+    abort,
+    onOutput: (text) => text.includes('caught up') && abort.abort(),
+  });
+  expect(readdirSync(root)).toContainEqual(expect.stringMatching(/\.zklw$/));
+  expect(untracked()).toBe('');
 });
 
 test.for(['server db1.example', 'client app', 'cluster db1.example'])(

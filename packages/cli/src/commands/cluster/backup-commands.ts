@@ -1,9 +1,12 @@
+import { fstatSync, statSync } from 'node:fs';
+import { realpath } from 'node:fs/promises';
+import { dirname } from 'node:path';
 import type { SavedBackup } from '@zkl/client-sdk/backup';
 import type { FollowEvent, VerifiedRange } from '@zkl/server/backup';
 import { showLines } from '../../output/format-value.js';
 import { CommandError, EXIT_FAILED, UsageError } from '../../output/explain-error.js';
 import type { Output } from '../../output/output.js';
-import { hideFromGit } from '../../secrets/hide-from-git.js';
+import { excludeFromGit, hideFromGit, hideMatchesFromGit } from '../../secrets/hide-from-git.js';
 import { formatZxid, hexZxid } from '../../base/format-zxid.js';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
 import type { OptionValues } from '../../framework/option-values.js';
@@ -104,18 +107,30 @@ async function save(context: Context, target: string, given: OptionValues<typeof
   const client = await connection.client();
   const options = { ...given, ...callOptions(context) };
   const { saveBackup } = await import('@zkl/client-sdk/backup');
+  if (target !== '-') await hideFutureFiles(output, target);
   const saved = await (target === '-'
     ? failingAtExit(saveBackup(client, process.stdout, options))
     : saveBackup(client, target, options));
   if (target === '-') output.note(describeSaved(saved));
   else output.answer({ command: 'backup save', ...saved, zxid: hexZxid(saved.zxid) }, () => describeSaved(saved));
-  // In a directory, each run would add a pattern.
   if (saved.path === target) await hideFromGit(output, target);
+  // On Linux, this link leads to the file that the shell has opened.
+  else if (target === '-' && process.platform === 'linux' && fstatSync(1).isFile())
+    await hideFromGit(output, '/dev/stdout');
   if (given.fresh === true && saved.hasLog) {
     output.note(
       `Server ${saved.serverId} could not take a snapshot, so the file also contains log entries. Check the disk of that server.`,
     );
   }
+}
+
+/** Hides the temporary file, which a killed save leaves, and all backups of a directory. */
+async function hideFutureFiles(output: Output, target: string): Promise<void> {
+  const real = await realpath(target).catch(() => undefined);
+  const isDirectory = real !== undefined && statSync(real).isDirectory();
+  if (isDirectory) await hideMatchesFromGit(output, real, 'zkl-*.zklb');
+  if (isDirectory || !/[/\\]$/.test(target))
+    await excludeFromGit(isDirectory ? real : dirname(real ?? target), '*.????????????.part');
 }
 
 /**
@@ -177,6 +192,8 @@ async function follow(
     output.answer({ command: 'backup follow', time, ...event, zxid }, () => showLines(`${time}  ${wordsOf(event)}`));
   };
   const { backupSource } = await import('@zkl/client-sdk/backup');
+  await hideMatchesFromGit(output, directory, 'follow-*.zkl?');
+  await excludeFromGit(directory, 'follow-*.part');
   await followCluster(backupSource(client), directory, { signal, keep, everyMs: every, everyBytes, onEvent });
 }
 
