@@ -7,7 +7,7 @@ import { PassThrough } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import { Schedules, ZklError } from '@zkl/client-sdk';
-import { afterAll, afterEach, describe, expect, test, vi } from 'vitest';
+import { afterAll, afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { type Environment, main } from '../../packages/cli/src/main.js';
 import { ClusterAccess } from '../../packages/client-sdk/src/engine/cluster-access.js';
 import { replace } from '../../packages/log-store/src/testing/stub-node-builtins.js';
@@ -135,9 +135,15 @@ test('`create` without data neither ignores nor consumes its standard input', { 
   expect(await client.exists(path)).toBeUndefined();
 });
 
+test('`create` without data accepts an empty pipe that is closed, as from cron', { tags: 'posix' }, async () => {
+  const path = site.newPath();
+  const { command, args, options } = startZkl.commandLine(['create', path, '--endpoints', site.endpoint]);
+  expect((await promisify(execFile)('sh', ['-c', ': | "$@"', 'sh', command, ...args], options)).stderr).toBe('');
+  expect((await client.get(path)).data).toBeNull();
+});
+
 test.for([
   ['a file with data', 'echo value > input', 2],
-  ['a pipe', 'mkfifo input', 2],
   ['an empty file', ': > input', 0],
   ['/dev/null', 'ln -s /dev/null input', 0],
 ] as const)('`create` without data checks an input that is %s', { tags: 'posix' }, async ([, script, code]) => {
@@ -206,4 +212,39 @@ test('`apply` refuses a file that git ignores', async () => {
   execFileSync('git', ['init', '-q', directory]);
   expect(await site.run(['apply', directory, root])).toMatchObject(failure(2, 'git ignores'));
   expect(await client.exists(root)).toBeUndefined();
+});
+
+describe('`apply` of a directory that git ignores', () => {
+  async function built(rules: string, files: Record<string, string>): Promise<string> {
+    const directory = await site.files({ '.gitignore': rules, 'out/app/a': '1', 'b.key': 'tracked', ...files });
+    execFileSync('git', ['init', '-q', directory]);
+    execFileSync('git', ['add', '-f', 'b.key'], { cwd: directory });
+    return join(directory, 'out/app');
+  }
+
+  test.for(['out', '/out/app/', '*'])('by the rule %s stores it', async (rule) => {
+    const root = site.newPath();
+    expect((await site.run(['apply', await built(`${rule}\n`, {}), root])).code).toBe(0);
+    expect(await site.dump(root)).toEqual({ '.': null, a: '1' });
+  });
+
+  test.for([
+    ['its own', 'out\n', { 'out/app/.gitignore': '/b.key\n' }],
+    ["the repository's", 'out\r\n*.key\r\n', {}],
+  ] as const)('refuses a file that %s rules ignore', async ([, rules, files]) => {
+    const directory = await built(rules, { ...files, 'out/app/b.key': 'secret' });
+    expect(await site.run(['apply', directory, site.newPath()])).toMatchObject(failure(2, 'ignores 1 file (b.key)'));
+  });
+});
+
+test('without git, `apply` refuses only a directory in a working tree', { tags: 'symlinks' }, async () => {
+  const tree = await site.files({ '.git/objects': null, 'config/a': '1', 'volume/..1/a': '1' });
+  fs.symlinkSync('..1', join(tree, 'volume/..data'));
+  vi.stubEnv('PATH', tree);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const apply = (directory: string, ...flags: string[]) => site.run(['apply', directory, site.newPath(), ...flags]);
+  expect(await apply(join(tree, 'config'))).toMatchObject(failure(2, 'git cannot run'));
+  expect((await apply(join(tree, 'config'), '--no-strict')).code).toBe(0);
+  for (const directory of [join(tree, 'volume'), await site.files({ a: '1' })])
+    expect((await apply(directory)).code).toBe(0);
 });

@@ -6,6 +6,7 @@ import {
   fencedGet,
   fencedSet,
   Lock,
+  Queue,
   schedule,
   Schedules,
   Semaphore,
@@ -204,9 +205,11 @@ describe.for(['import', 'cp', 'mv'])('`%s` over an existing subtree', (command) 
     const root = await site.tree({ [name]: earlier, host: 'a' });
     expect((await site.run(await transfer(await site.tree({ [name]: later }), root))).code).toBe(0);
     const words = await transfer(await site.tree({ [name]: earlier, host: 'b' }), root);
-    const dry = await site.run([...words, '--dry-run']);
-    expect([dry.code, dry.stderr]).toEqual([0, expect.stringContaining('will require --force')]);
-    await expectRefused(root, words, 'REWIND_REFUSED', '--force');
+    const note = { code: 0, stderr: expect.stringContaining('Kept the later job record or fencing token') as string };
+    expect(await site.run([...words, '--dry-run'])).toMatchObject(note);
+    expect(await site.run(words)).toMatchObject(note);
+    expect(await site.dump(root)).toEqual({ '.': null, [name]: later, host: 'b' });
+    await site.run([...(await transfer(await site.tree({ [name]: earlier, host: 'b' }), root)), '--force']);
     expect(await site.dump(root)).toEqual({ '.': null, [name]: earlier, host: 'b' });
   });
 
@@ -229,8 +232,30 @@ describe.for(['import', 'cp', 'mv'])('`%s` over an existing subtree', (command) 
     const root = await site.tree({ last: '0' });
     await fencedSet(client, `${root}/last`, '2', 2n);
     const words = await transfer(await site.tree({ last: '1', 'last/token': '1' }), root);
-    expect((await site.run(words)).stderr).toContain('REWIND_REFUSED');
+    expect((await site.run(words)).code).toBe(0);
     await expect(fencedGet(client, `${root}/last`, 1n)).rejects.toMatchObject({ code: 'BAD_VERSION' });
+  });
+
+  test('delivers both of two items that have one name', async () => {
+    const [from, root] = [await site.tree({}), await site.tree({})];
+    for (const path of [from, root]) await enqueue(client, `${path}/mails`, path);
+    const words = await transfer(from, root);
+    expect((await site.run(words)).stderr).toContain('is added under another');
+    if (command !== 'mv') expect((await site.run(words)).stdout).toContain('no changes');
+    await enqueue(client, `${root}/mails`, 'new');
+    await using session = await client.session();
+    const queue = new Queue(session, `${root}/mails`);
+    const taken = [await queue.take(), await queue.take(), await queue.take()];
+    expect(taken.map((item) => item.text()).sort()).toEqual([from, root, 'new'].sort());
+  });
+
+  test.skipIf(command === 'mv')('says that it brings back an acknowledged item', async () => {
+    const [from, root] = [await site.tree({}), site.newPath()];
+    await enqueue(client, `${from}/mails`, 'first');
+    const words = await transfer(from, root);
+    await site.run(words);
+    await client.delete(`${root}/mails/items/item-0000000000`);
+    expect((await site.run(words)).stderr).toContain('is delivered again');
   });
 });
 
@@ -247,24 +272,25 @@ describe('a queue item that the export lacks, or has with another value,', () =>
     return root;
   }
 
-  test.for(['enqueued', 'moved'])('stays if it was %s there', async (how) => {
+  test.for(['enqueue', 'mv', 'cp', 'import'])('stays if `%s` has created it', async (how) => {
     const first = await withMail('later');
-    const root = how === 'moved' ? site.newPath() : first;
-    if (how === 'moved') await site.run(['mv', first, root]);
-    expect((await site.run(await importOf(await site.tree({ host: 'b' }), root))).code).toBe(0);
+    const root = how === 'enqueue' ? first : site.newPath();
+    if (how !== 'enqueue') await site.run(how === 'import' ? await importOf(first, root) : [how, first, root]);
+    const { code, stderr } = await site.run(await importOf(await site.tree({ host: 'b' }), root));
+    expect([code, stderr]).toEqual([0, expect.stringContaining('delivered again')]);
     expect(await site.dump(root)).toMatchObject({ host: 'b', [item]: 'later' });
-    await expectRefused(root, await importOf(await withMail('earlier'), root), 'REWIND_REFUSED', '--force');
+    const words = await importOf(await withMail('earlier'), root);
+    const codes = [];
+    for (const flags of [['--check'], [], ['--check']]) codes.push((await site.run([...words, ...flags])).code);
+    expect(codes).toEqual([4, 0, 0]);
+    const after = await site.dump(root);
+    expect([after[item], Object.values(after)]).toEqual(['later', expect.arrayContaining(['earlier'])]);
   });
 
-  test.for(['import', 'cp'])('follows the export if `%s` has copied it', async (command) => {
-    const [live, copy] = [await withMail('first'), site.newPath()];
-    await site.run(command === 'cp' ? ['cp', live, copy] : await importOf(live, copy));
-    const exportOf = async (root: string) => (await site.run(['export', root, '--all-counters'])).stdout;
-    expect(await exportOf(copy)).toBe(await exportOf(live));
-    for (const next of [await withMail('second'), await site.tree({ host: 'a' })]) {
-      expect((await site.run(await importOf(next, copy))).code).toBe(0);
-      expect(await site.dump(copy)).toEqual(await site.dump(next));
-    }
+  test('does not make an unrelated export look like the right one', async () => {
+    const [root, other] = [await withMail('mine'), await site.tree({})];
+    await enqueue(client, `${other}/mails`, 'theirs');
+    await expectRefused(root, await importOf(other, root), 'PRUNE_REFUSED', '--force');
   });
 });
 

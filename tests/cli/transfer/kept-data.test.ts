@@ -62,3 +62,25 @@ test('`import --prune` keeps a job that has had an instance, and a small token, 
   expect(after).toMatchObject({ host: 'b', last: '1', 'last/token': '2', job: record });
   expect([after['api'], after['db']]).toEqual([undefined, undefined]);
 });
+
+test.each(['apply', 'import'])('`%s --prune` keeps a fencing token that the input lacks', async (command) => {
+  const contents = { host: 'b', last: '1' };
+  const root = await site.tree({ host: 'a', last: '0' });
+  const { zxid } = await client.get(root);
+  await fencedSet(client, `${root}/last`, '1', zxid);
+  const words =
+    command === 'apply'
+      ? ['apply', await site.files(contents), root]
+      : ['import', root, '--from-file', await exported(await site.tree(contents))];
+  expect((await site.run([...words, '--prune'])).code).toBe(0);
+  expect(await site.dump(root)).toEqual({ '.': null, ...contents, 'last/token': String(zxid) });
+});
+
+test('a later token that is kept may rise after --base', async () => {
+  const root = await site.tree({ host: 'a', token: '+8' });
+  const file = await exported(await site.tree({ host: 'b', token: '+7' }));
+  const base = String((await client.get(root)).zxid);
+  await client.set(`${root}/token`, '+9');
+  expect((await site.run(['import', root, '--from-file', file, '--prune', '--base', base])).code).toBe(0);
+  expect(await site.dump(root)).toEqual({ '.': null, host: 'b', token: '+9' });
+});

@@ -29,7 +29,7 @@ export class InputCheck {
   add({ kind, path, wanted, current }: Step): void {
     if (kind === 'delete' || (kind === 'update' && wanted?.data === undefined)) this.#lost.add(path);
     if (kind === 'kept' && current?.recipe === undefined) this.#kept.add(path);
-    if (wanted?.data === undefined) return;
+    if (wanted?.data === undefined || wanted.isSuperseded) return;
     // Unrelated trees often share the names of parents, such as `db`, and they always share a root.
     const isValue = !current?.sequence || Boolean(wanted.data?.length && current.data?.length);
     this.#hasCommonValue ||= current !== undefined && wanted.path !== '' && isValue;

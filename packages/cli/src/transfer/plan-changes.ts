@@ -25,8 +25,6 @@ export interface Step {
   readonly since: bigint;
   /** For a deletion by `mv`: the absolute path of the copy. The step fails if that is gone. */
   readonly copy?: string;
-  /** For `create`: the znode gets the mark of `copied-queue-items.ts`. */
-  readonly isCopiedItem?: boolean;
   /** For `advance`: the counter, and whether sequential names would clash without it. */
   readonly next?: number;
   readonly wouldCollide?: boolean;
@@ -82,7 +80,7 @@ function kindOf(path: string, wanted: Entry, current: Entry, { prune }: PlanOpti
     throw refused('EPHEMERAL_ZNODE', `${path} is an ephemeral znode, which belongs to a session`, hint);
   }
   if (wanted.data === undefined && !prune) return 'unchanged';
-  if (isSameData(wanted, current)) return 'unchanged';
+  if (wanted.isSuperseded || isSameData(wanted, current)) return 'unchanged';
   return wanted.data === undefined && current.recipe !== undefined ? 'kept' : 'update';
 }
 

@@ -12,7 +12,6 @@ import {
   type UndoPolicy,
 } from '@zkl/client-sdk/internal/tools';
 import { callOptions, type Context } from '../framework/context.js';
-import { isCopiedItem } from './copied-queue-items.js';
 import {
   Ancestors,
   type Entry,
@@ -49,8 +48,9 @@ export function isSetting(path: string, { data, mzxid }: Entry, parent: Entry | 
  * recognizes the znode. The marks are spooled, because a queue can have more items than fit into
  * memory.
  *
- * @param isExport - The source says which items and jobs there are, which a directory does not.
- *   Copied items are then not marked, nor are jobs that have never had an instance here.
+ * @param isExport - The source says which jobs there are, which a directory does not. Jobs that
+ *   have never had an instance here are then not marked. Queue items always are: an export has no
+ *   date, so an item that it lacks may be acknowledged, or may be newer and exist only here.
  */
 export async function markRecipes(
   context: Context,
@@ -63,8 +63,7 @@ export async function markRecipes(
   const ofJobs = new Set<string>();
   /** The jobs that have had an instance. Each sets the znode `instances` when it registers. */
   const started = new Set<string>();
-  const isCopy = (path: string, entry: Entry): boolean =>
-    isCopiedItem(path, entry) || (ofJobs.has(path) && !started.has(path) && !started.has(parentOf(path)));
+  const isCopy = (path: string): boolean => ofJobs.has(path) && !started.has(path) && !started.has(parentOf(path));
   const tree = await spooled<Entry, Entry>(
     async (marks) => {
       const add = (path: string, recipe: string): void => {
@@ -98,7 +97,7 @@ export async function markRecipes(
       // A path keeps its first mark: `pairs` gives the others no znode.
       for (const [entry, mark] of pairs(snapshot, marks)) {
         if (entry === undefined) continue;
-        const isKept = mark !== undefined && !(isExport && isCopy(toAbsolute(root, entry.path), entry));
+        const isKept = mark !== undefined && !(isExport && isCopy(toAbsolute(root, entry.path)));
         yield isKept ? { ...entry, recipe: mark.recipe } : entry;
       }
     },

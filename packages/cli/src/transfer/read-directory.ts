@@ -2,9 +2,9 @@ import { existsSync, opendirSync, readFileSync, realpathSync, type Stats, statSy
 import { isAbsolute, join, relative, sep } from 'node:path';
 import { findPathProblem } from '@zkl/client-sdk/inspect';
 import { decodeIfText, type InvisibleBytes, invisibleBytesOf } from '../base/decode-text.js';
-import { runGit } from '../base/run-git.js';
 import { type Entry, forEachItem, nameOf, parentOf, toAbsolute, type Tree } from './subtree-entry.js';
 import { invalidInput } from './errors.js';
+import { ignoredByGit } from './ignored-by-git.js';
 import { spooled } from './sorted-spool.js';
 
 /** Which files become znodes. */
@@ -18,7 +18,7 @@ export interface FileFilter {
 }
 
 /** What can be surprising about a file. */
-export type Remark = 'skipped' | 'gitIgnored' | 'notText' | 'decomposed' | InvisibleBytes;
+export type Remark = 'skipped' | 'gitIgnored' | 'gitFailed' | 'notText' | 'decomposed' | InvisibleBytes;
 
 export interface ReadDirectoryOptions extends FileFilter {
   /** Where the znodes will be created. It counts towards the length of their paths. */
@@ -56,14 +56,6 @@ function isExcluded(path: string, { exclude }: FileFilter): boolean {
   return exclude.some((pattern) => pattern.test(path.slice(1)));
 }
 
-/** The relative paths of the files and directories that git ignores. Empty outside a repository. */
-function ignoredByGit(directory: string): ReadonlySet<string> {
-  const words = ['ls-files', '-z', '--others', '--ignored', '--exclude-standard', '--directory'];
-  const { status, stdout } = runGit(directory, ...words);
-  const names = status === 0 ? stdout.split('\0').slice(0, -1) : [];
-  return new Set(names.map((name) => (name === './' ? '' : `/${name.replace(/\/$/, '')}`)));
-}
-
 /** Reads a directory of files completely. @throws CommandError INVALID_INPUT */
 export function readDirectory(directory: string, options: ReadDirectoryOptions): Promise<Tree> {
   return spooled<Entry, Entry>(
@@ -89,7 +81,10 @@ class DirectoryReader {
     const volume = join(directory, KUBERNETES_DATA);
     const real = this.#attempt('', () => realpathSync(directory));
     this.#real = existsSync(volume) ? this.#resolve(volume, `/${KUBERNETES_DATA}`, real) : real;
-    this.#gitIgnored = ignoredByGit(real);
+    const ignored = this.#attempt('', () => ignoredByGit(real));
+    // A volume is no part of the working tree in which it is mounted.
+    if (ignored === undefined && !existsSync(volume)) options.onRemark('gitFailed', directory);
+    this.#gitIgnored = ignored ?? new Set();
   }
 
   entries(): Generator<Entry> {

@@ -26,7 +26,7 @@ export class RecipeReport {
     if (kind === 'create' && this.#isExisting && isOfRecipe(path, wanted!)) this.#created.add(path);
     const recipe = current?.recipe;
     if (recipe === undefined) return;
-    // For these, `RewindCheck` knows which value is the later one.
+    // For these, `keepLaterState` knows which value is the later one.
     const isChecked = recipe === 'queue' || recipe === 'schedule' || nameOf(path) === 'token';
     if (kind === 'update' && !isChecked) this.#overwritten.add(path);
     if (kind !== 'kept') return;
@@ -48,6 +48,8 @@ export class RecipeReport {
     );
     if (notes.length > 0)
       notes.push("--prune keeps what looks like a recipe's state. If a znode is your own, delete it with `rm -r`.");
+    if (isExport && this.#kept.has('queue'))
+      notes.push('In a copy, a kept item may be one that the original has delivered. It is then delivered again.');
     if (isExport && this.#overwritten.count > 0)
       notes.push(
         `The input overwrites ${this.#overwritten.describe('znode')} of recipes, whose values may be later. ` +
@@ -55,8 +57,8 @@ export class RecipeReport {
       );
     if (isExport && this.#created.count > 0)
       notes.push(
-        `The input creates ${this.#created.describe('znode')} of recipes. An item that was acknowledged since ` +
-          'the export is delivered again. `undo` restores a subtree without that.',
+        `The input creates ${this.#created.describe('znode')} of recipes. An item that was already acknowledged ` +
+          'is delivered again. `undo` restores a subtree without that.',
       );
     return notes;
   }

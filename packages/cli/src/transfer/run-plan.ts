@@ -1,5 +1,4 @@
 import { type Client, isZklError } from '@zkl/client-sdk';
-import { isQueueItem } from '@zkl/client-sdk/internal/tools';
 import { answer, callOptions, type Context } from '../framework/context.js';
 import { CommandError, EXIT_FAILED, EXIT_OK, EXIT_UNKNOWN, explainError, NO_EFFECT } from '../output/explain-error.js';
 import type { JsonObject } from '../output/output.js';
@@ -30,8 +29,6 @@ export interface Job extends SourceTraits {
   /** Returns further fields of that result, once the plan has been carried out. */
   readonly details?: () => JsonObject;
   readonly destination: Snapshot;
-  /** The source stays, so the queue items that the plan creates are copies. */
-  readonly isCopy?: boolean;
   /** Returns the steps. It is called for each pass: to check, to write and to print. */
   readonly steps: () => Iterable<Step>;
   /** Called before the first write. Throws to refuse the plan, or returns notes for the user. */
@@ -71,8 +68,7 @@ export async function runPlan(context: Context, job: Job): Promise<number> {
       if (step.kind === 'advance' && !check.canAdvance) continue;
       if (isFirst && step.kind === 'create') yield* parents;
       isFirst = false;
-      const isCopiedItem = job.isCopy && check.canAdvance && step.kind === 'create' && isQueueItem(step.path);
-      yield isCopiedItem ? { ...step, isCopiedItem } : step;
+      yield step;
     }
   }
   function* writes(): Generator<Step> {

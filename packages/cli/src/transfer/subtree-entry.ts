@@ -29,6 +29,8 @@ export interface Entry {
   readonly wasSet?: boolean;
   /** Only after `markRecipes`: the recipe that seems to have written it. */
   readonly recipe?: string | undefined;
+  /** Only after `keepLaterState`: the destination's value stays. */
+  readonly isSuperseded?: boolean;
 }
 
 /** The znodes of a subtree in tree order. It can be iterated more than once. */

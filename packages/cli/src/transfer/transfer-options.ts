@@ -31,7 +31,7 @@ export const synchronizeOptions = [
   {
     flags: '--force',
     summary:
-      'prune even at /, or with no value in common with the subtree; accept names that look the same; set job records and fencing tokens back, and replace enqueued items',
+      'prune even at /, or with no value in common with the subtree; accept names that look the same; set job records and fencing tokens back, and replace queue items',
   },
   {
     flags: '--base <zxid>',
@@ -46,7 +46,7 @@ export const copyOptions = [
   { flags: '--overwrite', summary: 'merge into an existing subtree, and replace the values that differ' },
   {
     flags: '--force',
-    summary: 'with --overwrite, even set job records and fencing tokens back, and replace enqueued items',
+    summary: 'with --overwrite, even set job records and fencing tokens back, and replace queue items',
   },
   { flags: '--dry-run', summary: 'list the changes, and change nothing' },
   dropAcls,

@@ -10,7 +10,8 @@ import { isBelow, nameOf, toAbsolute } from '../../transfer/subtree-entry.js';
 import { refused } from '../../transfer/errors.js';
 import { plan, type Step } from '../../transfer/plan-changes.js';
 import { readSubtree, requirePath, Source } from '../../transfer/read-source.js';
-import { RewindCheck } from '../../transfer/recipe-rollback-check.js';
+import { keepLaterState } from '../../transfer/keep-later-state.js';
+import { RecipeReport } from '../../transfer/recipe-report.js';
 import { withSequences } from '../../transfer/sequence-counters.js';
 import { RESUME_HINT, runPlan, type Totals } from '../../transfer/run-plan.js';
 import { copyOptions } from '../../transfer/transfer-options.js';
@@ -78,23 +79,25 @@ async function copy(
   const { valueBytesMax } = await client.cluster.limits(callOptions(context));
   using source = await Source.read(context, from);
   using destination = await readSubtree(context, to, { withAttributes: true, withZxids: true });
-  const rewinds = new RewindCheck();
+  const keepsLater = options.overwrite === true && options.force !== true;
+  using adjusted = keepsLater ? await keepLaterState(source, destination, context.signal) : undefined;
+  const recipes = new RecipeReport();
   const { style } = context.output;
   return await runPlan(context, {
     ...{ result: { command, from, to }, destination, options, beganMs },
-    isCopy: !isMove,
     *steps() {
-      for (const step of withSequences(plan(source, destination, { prune: false }))) yield checked(step, valueBytesMax);
+      for (const step of withSequences(plan(adjusted ?? source, destination, { prune: false })))
+        yield checked(step, valueBytesMax);
       if (!isMove) return;
       for (const step of plan([], source.snapshot, { prune: true }))
         yield { ...step, copy: toAbsolute(to, step.current!.path) };
     },
-    inspect: (step) => rewinds.add(step),
+    inspect: (step) => recipes.add(step),
     review: async (totals) => {
       if (isMove) checkMovable(source, options);
       if (isMove && options.breakLocks !== true) await requireNoHeldLock(context, [{ path: from, isRecursive: true }]);
       if (options.overwrite !== true) checkVacant(totals, isMove, from, to);
-      return [...source.notes, ...rewinds.finish(options)];
+      return [...source.notes, ...recipes.notes(!isMove), ...(adjusted?.notes ?? [])];
     },
     summary: () =>
       `${style.good(isMove ? 'moved' : 'copied')} ${countOf(source.count, 'znode')} from ${escapeName(from)} to ${escapeName(to)}`,

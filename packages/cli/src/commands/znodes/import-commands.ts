@@ -9,6 +9,7 @@ import type { JsonObject } from '../../output/output.js';
 import { loadSyntaxCheck } from '../../transfer/check-value-syntax.js';
 import { forEachItem, parentOf, type Tree } from '../../transfer/subtree-entry.js';
 import { InputCheck } from '../../transfer/input-check.js';
+import { keepLaterState } from '../../transfer/keep-later-state.js';
 import { invalidInput } from '../../transfer/errors.js';
 import { type Destination, isWrite, plan, type Step } from '../../transfer/plan-changes.js';
 import { isSkipped, readDirectory, type Remark } from '../../transfer/read-directory.js';
@@ -17,7 +18,6 @@ import { readSubtree, requirePath } from '../../transfer/read-source.js';
 import { markRecipes } from '../../transfer/protect-recipe-znodes.js';
 import { RecipeReport } from '../../transfer/recipe-report.js';
 import { Examples, progress } from '../../transfer/print-progress.js';
-import { RewindCheck } from '../../transfer/recipe-rollback-check.js';
 import { RESUME_HINT, runPlan } from '../../transfer/run-plan.js';
 import { withSequences } from '../../transfer/sequence-counters.js';
 import { changed } from '../../transfer/write-changes.js';
@@ -88,7 +88,12 @@ export const importCommands: readonly CommandSpec[] = [
         valueBytesMax: await prepare(context, root),
         onRemark: (remark, file) => (remarks[remark] ??= new Examples()).add(file),
       });
-      const { gitIgnored, ...others } = remarks;
+      const { gitIgnored, gitFailed, ...others } = remarks;
+      if (gitFailed !== undefined && options.strict !== false) {
+        const problem = 'it is in a git working tree, but git cannot run there to tell which files it ignores';
+        const hint = 'Install git, and make `git status` work there. To store all files anyway, add --no-strict.';
+        throw invalidInput(directory, problem, hint);
+      }
       if (gitIgnored !== undefined && options.strict !== false) {
         const problem = `git ignores ${gitIgnored.describe('file')}, which may hold secrets`;
         const hint = 'Leave such files out with --exclude, or add them to git. To store them anyway, add --no-strict.';
@@ -123,7 +128,7 @@ function excludePatterns(text: string): RegExp[] {
   return patterns.map((each) => glob('--exclude', each));
 }
 
-function describeRemark(remark: Exclude<Remark, 'gitIgnored'>, files: Examples): string {
+function describeRemark(remark: Exclude<Remark, 'gitIgnored' | 'gitFailed'>, files: Examples): string {
   switch (remark) {
     case 'skipped':
       return `Skipped ${files.describe('hidden or backup file')}: see --all.`;
@@ -159,9 +164,10 @@ async function synchronize(context: Context, request: Request): Promise<number> 
   const isImport = result.command === 'import';
   const prune = options.prune === true;
   using destination = await readSubtree(context, root, { at, withAttributes: true, withZxids: true });
+  using adjusted = options.force === true ? undefined : await keepLaterState(source, destination, context.signal);
   using marked = prune ? await markRecipes(context, source, destination, isImport) : undefined;
   const compare = (state: Destination = marked ?? destination): Iterable<Step> =>
-    plan(source, state, { prune, isProtected });
+    plan(adjusted ?? source, state, { prune, isProtected });
   /**
    * A transaction guards only the znodes that it writes. Without this check, two jobs that write
    * different znodes would both succeed, and leave a mixture of their inputs.
@@ -178,22 +184,19 @@ async function synchronize(context: Context, request: Request): Promise<number> 
   };
   const check = new InputCheck(root, options, await loadSyntaxCheck());
   const recipes = new RecipeReport();
-  const rewinds = new RewindCheck();
   const reviewed = new Map<string, Step['kind']>();
   const reviewHint = `Review the differences with --dry-run, then run the command again${at === undefined ? '' : ' with the new zxid'}.`;
   return await runPlan(context, {
     ...{ result, destination, options, beganMs },
     lacksKinds: !isImport,
-    isCopy: true,
     steps: () => (isImport ? withSequences(compare()) : compare()),
     inspect: (step) => {
       check.add(step);
-      rewinds.add(step);
-      if (prune) recipes.add(step);
+      recipes.add(step);
       if (at !== undefined && isWrite(step) && step.kind !== 'advance') reviewed.set(step.path, step.kind);
     },
     review: async (totals) => {
-      const notes = [...request.notes, ...recipes.notes(isImport), ...check.finish(totals), ...rewinds.finish(options)];
+      const notes = [...request.notes, ...recipes.notes(isImport), ...check.finish(totals), ...(adjusted?.notes ?? [])];
       if (at === undefined) return notes;
       await requireOnly(reviewed).catch((error: unknown) => {
         // Only `--prune` promises that the whole subtree equals the input afterwards.
