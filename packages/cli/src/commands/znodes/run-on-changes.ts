@@ -4,7 +4,6 @@ import { EXIT_OK } from '../../output/explain-error.js';
 import type { Output } from '../../output/output.js';
 import { formatZxid, hexZxid } from '../../base/format-zxid.js';
 import type { Context } from '../../framework/context.js';
-import { WatchBatcher } from './watch-batcher.js';
 import type { WatchRunInput } from './watch-run-input.js';
 import type { CommandEnd, GuardedCommand } from '../../child-process/guarded-command.js';
 import { untilRegistered, type WatchRequest } from './watch-job.js';
@@ -39,6 +38,7 @@ export async function runOnChanges(
   onReady: () => void,
 ): Promise<number> {
   const { path, scope, from, count = Infinity } = request;
+  const { WatchBatcher } = await import('./watch-batcher.js');
   const isNode = scope === 'node';
   // Without `from`, request the current state first. That snapshot triggers the first run.
   const watch = client.watch(path, { scope, from, snapshot: from === undefined, data: isNode, stat: isNode, signal });
