@@ -59,6 +59,34 @@ describe.skipIf(!hasChromium)('the pages of locks and sessions', () => {
     await page.getByRole('heading', { name: '2 locks, 0 waiters.' }).waitFor();
   });
 
+  it('the locks page offers to cancel a holder, and says if the request has not reached it', async () => {
+    await using cleanup = new Cleanup();
+    const { baseUrl } = await startServer(cleanup, { console: 'on' });
+    const session = await openSession(cleanup, { endpoints: [baseUrl], name: 'agent-1' });
+    const held = await new Lock(session, '/runs/a').acquire();
+    await session.create('/runs/deaf/lock-', null, { mode: 'ephemeralSequential', parents: true });
+    await new LeaderElection(session, '/runs/leader').lead();
+    const page = await open(baseUrl, '#/locks');
+    const buttonsOf = (path: string) => page.locator('.lock', { hasText: path }).getByRole('button');
+    const dialog = page.getByRole('dialog');
+    await buttonsOf('/runs/a').first().waitFor();
+    expect(await buttonsOf('/runs/a').allInnerTexts()).toEqual(['Cancel holder', 'End session']);
+    expect(await buttonsOf('/runs/leader').allInnerTexts()).toEqual(['End session']);
+    await screenshot(page, 'cancel-offered');
+
+    await buttonsOf('/runs/a').first().click();
+    await dialog.getByText(`zkl locks cancel /runs/a --fencing-token ${held.token}`).waitFor();
+    await expectAccessible(page);
+    await dialog.getByRole('button', { name: 'Cancel holder' }).click();
+    await dialog.waitFor({ state: 'detached' });
+    expect(held.signal.reason).toMatchObject({ code: 'CANCELLED' });
+    expect(session.signal.aborted).toBe(false);
+
+    await buttonsOf('/runs/deaf').first().click();
+    await dialog.getByRole('button', { name: 'Cancel holder' }).click();
+    await dialog.getByText('The holder has not confirmed the request').waitFor();
+  });
+
   it("the locks page shows a lease's data as text, redlock's locks, and kinds that ignore each other", async () => {
     await using cleanup = new Cleanup();
     const { baseUrl } = await startServer(cleanup, { console: 'on' });

@@ -75,6 +75,8 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
   lock: ({ path }) => [path, ...PROGRAM],
   elect: ({ path }) => [path, ...PROGRAM],
   locks: plain,
+  // The lock has no holder.
+  'locks cancel': ({ path }) => ({ words: [path], exitCode: 1 }),
   sessions: plain,
   'sessions end': async ({ client }) => [`0x${(await client.session()).id.toString(16)}`],
   clients: plain,

@@ -83,10 +83,14 @@ export type { JobProblem, JobRun, JobStatus } from './recipes/schedule/admin/job
 export { Semaphore, withPermit, type Permits, type WeightOption } from './recipes/semaphore.js';
 export { ServiceDirectory, type Instance, type ServiceView } from './recipes/service-discovery.js';
 export {
+  cancelLock,
   lockHolder,
   withLock,
+  type CancelLockOptions,
+  type CancelLockResult,
   type Held,
   type LockHolder,
   type TryLockOptions,
+  type WaitingLockOptions,
   type WithLockOptions,
 } from './recipes/with-lock.js';

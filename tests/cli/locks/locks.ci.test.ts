@@ -211,6 +211,35 @@ describe('lock', () => {
     await expect.poll(() => isAlive(pid)).toBe(false);
   });
 
+  test('`locks cancel` kills the command of `lock`, and ends its waiters only with --waiters', async () => {
+    await using other = client();
+    const file = join(parent, 'cancelled');
+    await using holder = startZkl(['lock', '/l/stop', '--json', ...at(), '--', ...liveOn(file)]);
+    const { fencingToken } = await holder.line(({ event }) => event === 'acquired');
+    const pid = await pidIn(file);
+    const waiting = [one(['lock', '/l/stop']), one(['lock', '/l/stop'])];
+    await expect.poll(async () => (await other.exists('/l/stop'))?.numChildren, { timeout: 30_000 }).toBe(3);
+    const cancel = (...flags: string[]) => one(['locks', 'cancel', '/l/stop', ...flags]);
+
+    const wrong = await cancel('--fencing-token', String(BigInt(String(fencingToken)) + 1n));
+    expect([wrong.code, wrong.stderr.startsWith('NOT_HELD'), isAlive(pid)]).toEqual([1, true, true]);
+    expect((await cancel('--fencing-token', String(fencingToken))).code).toBe(0);
+    expect(await holder.line(({ ok }) => ok === false)).toMatchObject({ error: { code: 'CANCELLED' } });
+    expect(await holder.ended).toBe(1);
+    await expect.poll(() => isAlive(pid)).toBe(false);
+
+    expect((await cancel('--waiters')).stdout).toMatch(/^cancelled the holder/);
+    for (const { code, stderr } of await Promise.all(waiting))
+      expect([code, stderr]).toEqual([1, expect.stringMatching(/^CANCELLED.*\/l\/stop was cancelled/m)]);
+  });
+
+  test('`locks cancel` exits with 3 if the holder does not confirm', async () => {
+    await using other = client();
+    await acquireLease(other, '/l/deaf', { ttlMs: 60_000 });
+    const run = await one(['locks', 'cancel', '/l/deaf', '--timeout', '2s']);
+    expect([run.code, run.stderr.startsWith('STILL_RUNNING')]).toEqual([3, true]);
+  });
+
   test('a waiter whose session expires joins the queue again', async () => {
     await using other = client();
     await using session = await other.session();

@@ -12,7 +12,15 @@ import type { OptionValues } from '../../framework/option-values.js';
 import { type Context, timed } from '../../framework/context.js';
 import { refuseNestedLock, variablesUnder } from './outer-locks.js';
 import { announceWait } from './waiting-notice.js';
-import { applyQuiet, FENCING_TOKEN_VARIABLE, graceOption, quietOption, runHeld, withCause } from './run-fenced.js';
+import {
+  applyQuiet,
+  cancelledError,
+  FENCING_TOKEN_VARIABLE,
+  graceOption,
+  quietOption,
+  runHeld,
+  withCause,
+} from './run-fenced.js';
 import { duration, integerIn } from '../../framework/arguments/option-parsers.js';
 import { aborted, acrossSessions, sessionTimeoutOption, useSession } from '../../framework/command-session.js';
 
@@ -153,7 +161,10 @@ async function untilLost(path: string, holding: Holding, stopped: AbortSignal): 
     if (!isLost) throw error;
   });
   if (isLost && !stopped.aborted)
-    throw new CommandError('HOLD_LOST', withCause(`the lock ${path} was lost`, holding), 'Acquire it again.');
+    throw (
+      cancelledError(holding, ', and is released') ??
+      new CommandError('HOLD_LOST', withCause(`the lock ${path} was lost`, holding), 'Acquire it again.')
+    );
 }
 
 /** Reports that the lock or leadership was acquired, with its fencing token. */

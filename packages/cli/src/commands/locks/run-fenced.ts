@@ -36,13 +36,21 @@ export function withCause(what: string, { signal }: Pick<Holding, 'signal'>): st
   return reason instanceof Error ? `${what} (${reason.message})` : what;
 }
 
+/** The error for a lock whose signal was aborted by a cancellation, if it was. */
+export function cancelledError({ signal }: Pick<Holding, 'signal'>, effect: string): CommandError | undefined {
+  if (!isZklError(signal.reason, 'CANCELLED')) return undefined;
+  const hint = 'Somebody ran `locks cancel`, or a newer call has preempted this one.';
+  return new CommandError('CANCELLED', `the lock ${signal.reason.path} was cancelled${effect}`, hint);
+}
+
 const LOST = 'the lock or leadership was lost';
 
 /**
  * Runs a command with {@link runFenced} while holding a lock or leadership, and then releases it.
  *
  * @returns The command's exit code, or 128 plus the signal number if a signal terminated it.
- * @throws CommandError `HOLD_LOST`, whatever the command's exit code; `COMMAND_NOT_STARTED`.
+ * @throws CommandError `HOLD_LOST` or `CANCELLED`, whatever the command's exit code;
+ *   `COMMAND_NOT_STARTED`.
  */
 export async function runHeld(
   context: Context,
@@ -55,10 +63,13 @@ export async function runHeld(
     const options = { abortText: LOST, termGraceMs: graceMs, variables };
     const { code, isKilled } = await runFenced(context, words, holding, options);
     if (holding.signal.aborted)
-      throw new CommandError(
-        'HOLD_LOST',
-        withCause(isKilled ? `${LOST}, so the command was killed` : `${LOST} while the command was running`, holding),
-        'Check how far the command got, then run it again.',
+      throw (
+        cancelledError(holding, isKilled ? ', so the command was killed' : ' while the command was running') ??
+        new CommandError(
+          'HOLD_LOST',
+          withCause(isKilled ? `${LOST}, so the command was killed` : `${LOST} while the command was running`, holding),
+          'Check how far the command got, then run it again.',
+        )
       );
     return code;
   } finally {
@@ -87,9 +98,9 @@ interface FencedOptions {
 /**
  * Runs a command with a holder's fencing token. If the holder's signal is aborted, the command and
  * its descendants are killed immediately, so that they never run alongside the next holder. Only a
- * cancellation gives them time to clean up. Termination signals (Ctrl-C, `kill`, a closed terminal)
- * are forwarded to them. This resolves when all of them have exited, and they never outlive this
- * process.
+ * job's cancellation gives them time to clean up. Termination signals (Ctrl-C, `kill`, a closed
+ * terminal) are forwarded to them. This resolves when all of them have exited, and they never
+ * outlive this process.
  *
  * @throws CommandError `COMMAND_NOT_STARTED`
  */

@@ -11,11 +11,12 @@ import { spellHint } from '../../framework/hints/format-suggested-command.js';
 import type { OptionValues } from '../../framework/option-values.js';
 import { callOptions, timed, type Context } from '../../framework/context.js';
 import { integerIn } from '../../framework/arguments/option-parsers.js';
+import { cancelLockCommand } from './cancel-lock-command.js';
 import { printReport } from './print-report.js';
 import { clientsCommand, endSessionsOf, ipAddress } from './client-commands.js';
 
 const FREE_LOCK_HINT =
-  "to free a lock, run `zkl sessions end ID` with its holder's session; that does not stop the process";
+  'to free a lock, try `zkl locks cancel PATH`, then `zkl sessions end ID`, which does not stop the process';
 
 const LIMIT_DEFAULT = 1_000;
 const limitOption = (what: string) =>
@@ -50,12 +51,13 @@ export const inspectCommands: readonly CommandSpec[] = [
       'ignore each other share a path. For a semaphore with waiters, it shows the limit and about ' +
       'how many calls wait. A holder is silent if it has missed a heartbeat; a lease ' +
       'sends none. Client names and addresses need the right observe. To free a lock, ' +
-      "end its holder's session with `zkl sessions end ID`. This command needs no quorum.",
+      "use `zkl locks cancel`, or end its holder's session with `zkl sessions end ID`. This command needs no quorum.",
     examples: ['locks', 'locks /locks --contended'],
     options: locksOptions,
     argTypes: ['znode'],
     run: locks,
   }),
+  cancelLockCommand,
   defineCommand({
     name: 'sessions',
     args: '[id]',

@@ -1,5 +1,6 @@
 import { LOCK_ENTRY_PREFIX } from '@zkl/wire';
 import { isZklError, makeError } from '../../base/api/zkl-error.js';
+import { joinSignals } from '../../base/signals/join-signals.js';
 import { toBigint } from '../../base/zxid.js';
 import type { HandoverOptions } from '../../engine/handover.js';
 import type { Turn } from '../../engine/stream/connection/stream-lock-waiters.js';
@@ -15,6 +16,8 @@ import {
 } from '../internal/ownership/own-znode.js';
 import { DeletionWatch, type OnLoss, type SetListener } from '../internal/ownership/deletion-watch.js';
 import { QUEUE_PAGE_SIZE, EntriesAhead, type Ahead } from './entries-ahead.js';
+import { cancelEarlier } from './cancel-lock.js';
+import { CANCELLABLE_PREFIXES, EntryCancellation } from './entry-cancellation.js';
 import { readFront, type Front } from './queue-front.js';
 import { trackHolder, trackWait, type HolderKind } from './self-deadlock.js';
 import { createEntry, type OwnEntry, type EntryOptions } from './create-entry.js';
@@ -42,6 +45,8 @@ export interface QueueOptions extends EntryOptions {
   readonly checksOwnEntry?: boolean | undefined;
   /** The holder's further permits, which are watched and deleted with the entry. */
   readonly others?: readonly OwnZnode[] | undefined;
+  /** Cancels earlier entries. It keeps the first join's zxid, so a rejoin spares newer calls. */
+  readonly preemption?: { before?: bigint } | undefined;
 }
 
 /** The result of waiting for the blocking entry. */
@@ -96,6 +101,8 @@ export class Contender implements OwnZnode {
   #hasWaited = false;
   /** The watch on this contender's own entry, started when it first has to wait. */
   #deletionWatch: DeletionWatch | undefined;
+  /** Created when the entry is first read or watched, which most entries never are. */
+  #cancellation: EntryCancellation | undefined;
 
   constructor(session: Session, queueOptions: QueueOptions, own: OwnEntry) {
     this.#session = session;
@@ -157,11 +164,15 @@ export class Contender implements OwnZnode {
 
   /** Waits until no entry blocks this one. False if another client deleted this entry meanwhile. */
   async untilFree(signal: AbortSignal | undefined): Promise<boolean> {
-    if (!this.#isFirst && !(await this.#untilUnblocked(signal))) return false;
+    if (!this.#isFirst && !(await this.#untilUnblocked(signal))) {
+      this.#cancellation?.watch.close();
+      return false;
+    }
     const catchingUp = this.#options.isInternal
       ? undefined
       : takeOver(this.#session, this.#options.parentPath, { signal });
     if (catchingUp !== undefined) await catchingUp;
+    if (this.#cancellation?.watch.checking !== undefined) await this.#throwIfCancelled(signal);
     return true;
   }
 
@@ -169,6 +180,18 @@ export class Contender implements OwnZnode {
     const { parentPath, holder } = this.#options;
     using _ = holder === undefined ? undefined : trackWait(this.#session, parentPath);
     if (this.#turn !== undefined) await this.#untilTurn(this.#turn, signal);
+    return this.#isFirst || (await this.#followQueue(signal));
+  }
+
+  async #followQueue(given: AbortSignal | undefined): Promise<boolean> {
+    const { parentPath, preemption } = this.#options;
+    const cancellation = this.#ensureCancellation();
+    using stop = cancellation && joinSignals([given, (cancellation.target = new AbortController()).signal]);
+    const signal = stop?.signal ?? given;
+    if (preemption !== undefined) {
+      this.#watchOwnEntry();
+      await untilAborted(cancelEarlier(this.#session, parentPath, preemption.before!, signal), signal);
+    }
     // A lost connection brings all its waiters here at once. If each of them listed a long queue,
     // the session's other calls would wait for seconds behind those reads.
     let triesGuess = this.#turn !== undefined && this.countBefore >= QUEUE_PAGE_SIZE;
@@ -178,11 +201,11 @@ export class Contender implements OwnZnode {
       const ahead = guess ?? (await untilAborted(this.#readQueue(triesGuess), signal));
       triesGuess = false;
       if (ahead === undefined) return false;
+      if (cancellation?.watch.checking !== undefined) await this.#throwIfCancelled(signal);
       const { blocker, isNext, isSecond } = ahead;
       if (blocker === undefined) return true;
       // Watch our own entry first, so that if both entries are deleted, its event arrives first.
-      if (this.#options.checksOwnEntry !== true)
-        this.#deletionWatch ??= new DeletionWatch(this.#session, this, this.#seenAt);
+      if (this.#options.checksOwnEntry !== true) this.#watchOwnEntry();
       const end = await this.#untilDeleted(`${parentPath}/${blocker.name}`, ahead.zxid, ahead === guess, signal);
       this.#session.signal.throwIfAborted();
       if (this.#deletionWatch?.failure !== undefined) throw this.#deletionWatch.failure;
@@ -202,8 +225,11 @@ export class Contender implements OwnZnode {
    */
   hold(stop?: AbortSignal, listener?: SetListener): SessionHolding {
     const follow = (callback: OnLoss): (() => void) => {
-      this.#deletionWatch ??= new DeletionWatch(this.#session, this, this.#seenAt, listener);
-      const stop = this.#deletionWatch.subscribe(callback);
+      // A turn does not say that the entry is untouched, and the watch starts only from there.
+      const isUnread = this.#turn !== undefined && this.#cancellation === undefined;
+      this.#stopOnCancel(holding, this.#ensureCancellation());
+      if (isUnread) this.#cancellation?.watch.onSet(this.#seenAt);
+      const stop = this.#watchOwnEntry(listener).subscribe(callback);
       const others = this.#options.others?.map((own) => new DeletionWatch(this.#session, own, own.czxid));
       const stops = others?.map((watch) => watch.subscribe(callback));
       return stops === undefined ? stop : () => [stop, ...stops].forEach((each) => each());
@@ -214,6 +240,7 @@ export class Contender implements OwnZnode {
     const shutdown = stop ?? drainOf(this.#session).workSignal(holder === 'function' ? 'function' : 'open-ended');
     const holding = new SessionHolding(this.#session, this.czxid, leave, follow, shutdown);
     if (holder !== undefined) holding.onStop(trackHolder(this.#session, parentPath, holder));
+    this.#stopOnCancel(holding, this.#cancellation);
     if (holder === 'handle') holding.asHandle(parentPath);
     return observedHolding(this.#session, parentPath, holding);
   }
@@ -221,6 +248,7 @@ export class Contender implements OwnZnode {
   /** Deletes the entry. Does nothing if it is already gone. */
   leave(): Promise<void> {
     this.#deletionWatch?.ignore();
+    this.#cancellation?.watch.close();
     const { others } = this.#options;
     if (others !== undefined) return releaseZnodes(this.#session, [this, ...others]);
     if (!this.#isFirst || !this.#hasWaited) return releaseZnode(this.#session, this);
@@ -251,6 +279,31 @@ export class Contender implements OwnZnode {
     }
   }
 
+  #watchOwnEntry(listener: SetListener | undefined = this.#cancellation?.watch): DeletionWatch {
+    return (this.#deletionWatch ??= new DeletionWatch(this.#session, this, this.#seenAt, listener));
+  }
+
+  /** Undefined unless this is a lock of the application. */
+  #ensureCancellation(): EntryCancellation | undefined {
+    const { holder, prefix } = this.#options;
+    if (holder === undefined || !CANCELLABLE_PREFIXES.includes(prefix)) return undefined;
+    return (this.#cancellation ??= new EntryCancellation(this.#session, this, this.#options));
+  }
+
+  #stopOnCancel(holding: SessionHolding, cancellation: EntryCancellation | undefined): void {
+    if (cancellation === undefined) return;
+    cancellation.target = holding;
+    if (cancellation.reason !== undefined) holding.abort(cancellation.reason);
+  }
+
+  /** A waiter whose entry was written to must not start before it knows what that write means. */
+  async #throwIfCancelled(signal: AbortSignal | undefined): Promise<void> {
+    const cancellation = this.#cancellation!;
+    await untilAborted(cancellation.watch.checking!, signal);
+    if (cancellation.reason !== undefined) throw cancellation.reason;
+    this.#session.signal.throwIfAborted();
+  }
+
   async #untilTurn(turn: Turn, signal: AbortSignal | undefined): Promise<void> {
     const reply = await untilAborted(untilAborted(turn, this.#session.signal), signal);
     this.#session.signal.throwIfAborted();
@@ -268,6 +321,7 @@ export class Contender implements OwnZnode {
     this.#session.signal.throwIfAborted();
     if (ahead === undefined) return undefined;
     this.#seenAt = ahead.zxid;
+    this.#ensureCancellation()?.watch.onSet(ahead.mzxid);
     this.#isFirst = ahead.blocker === undefined && ahead.isNext;
     return ahead;
   }
@@ -309,8 +363,11 @@ async function queue(session: Session, queueOptions: QueueOptions, options: Acqu
   using limit = waitLimitOf('acquire', queueOptions.parentPath, options, session);
   const { signal } = limit;
   const isExclusive = queueOptions.prefix === LOCK_ENTRY_PREFIX && queueOptions.waitsFor === undefined;
+  const { preemption } = queueOptions;
   for (;;) {
-    const contender = await Contender.join(session, queueOptions, signal, isExclusive);
+    // A preempting call watches its entry instead, so that a newer one can stop its requests.
+    const contender = await Contender.join(session, queueOptions, signal, isExclusive && preemption === undefined);
+    if (preemption !== undefined) preemption.before ??= contender.czxid;
     try {
       if (await contender.untilFree(signal)) return contender;
     } catch (error) {

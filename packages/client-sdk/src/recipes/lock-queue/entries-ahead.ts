@@ -42,6 +42,8 @@ export interface Ahead {
   readonly isSecond: boolean;
   /** The zxid of a state that contained both `blocker` and our entry. */
   readonly zxid: bigint;
+  /** The last write to our entry in that state. */
+  readonly mzxid: bigint;
 }
 
 /**
@@ -84,7 +86,7 @@ export class EntriesAhead {
     const number = this.#own.number - 1;
     const blocker = { name: prefix + digits(number), prefix, number };
     if (number < 0 || !this.#blocks(blocker)) return undefined;
-    return { blocker, isNext: true, isSecond: count === 1, zxid: czxid };
+    return { blocker, isNext: true, isSecond: count === 1, zxid: czxid, mzxid: czxid };
   }
 
   /** Whether the entry at `path` exists and is older than ours. */
@@ -99,7 +101,7 @@ export class EntriesAhead {
     const reads = [{ exists: this.#own.path }, { exists: `${this.#parentPath}/${guess.blocker.name}` }] as const;
     const { answers, zxid } = await this.#session.multiRead(reads, this.#options);
     const [own, other] = answers.map((answer) => (answer.kind === 'failed' ? undefined : answer.stat));
-    return own?.czxid === this.#own.czxid && this.#isOlder(other) ? { ...guess, zxid } : undefined;
+    return own?.czxid === this.#own.czxid && this.#isOlder(other) ? { ...guess, zxid, mzxid: own.mzxid } : undefined;
   }
 
   #isOlder(stat: Stat | undefined): boolean {
@@ -128,6 +130,7 @@ export class EntriesAhead {
       isNext: this.#waitsFor === undefined || isSeen,
       isSecond: blocker !== undefined && before?.length === 1,
       zxid,
+      mzxid: own.stat.mzxid,
     };
   }
 

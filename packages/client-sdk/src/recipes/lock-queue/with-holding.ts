@@ -7,8 +7,9 @@ import type { Client } from '../../client/api/client.js';
 import type { Session } from '../../client/api/session.js';
 import { enclosingTasks } from '../../engine/work/async-task-context.js';
 import { Work, type Outcome } from '../../engine/work/run-user-function.js';
-import { lostError } from './contender.js';
 import { trackNestedWait } from './nested-waits.js';
+import { lostError, type QueueOptions } from './contender.js';
+import { isLockCancellation } from './entry-cancellation.js';
 import { deferCleanup } from '../internal/defer-cleanup.js';
 import type { AcquireOptions, Holding, SessionHolding } from '../internal/ownership/holding.js';
 import { diagnosticsOf, drainOf } from '../internal/internals-of.js';
@@ -16,12 +17,15 @@ import { refreshFor, SessionUse, type SharedSessionOptions } from '../internal/s
 import { waitLimitOf } from '../internal/until-aborted.js';
 
 const OPTIONS = ['endsWithConnection', 'ifAvailable', 'sessionTimeoutMs', 'data'];
+const LOCK_OPTIONS = [...OPTIONS, 'preempt'];
+const PERMIT_OPTIONS = [...OPTIONS, 'weight'];
 
 /** What one call asks for. */
 interface Request {
   readonly path: string;
   readonly data: string | undefined;
   readonly ifAvailable: boolean;
+  readonly preemption: QueueOptions['preemption'];
 }
 
 /** What differs between a lock and a permit. */
@@ -45,16 +49,20 @@ export async function withHolding<T>(
   client: Pick<Client, 'session'>,
   path: string,
   fn: (held: Pick<Holding, 'signal' | 'token'>) => T | Promise<T>,
-  options: AcquireOptions & SharedSessionOptions & Partial<Omit<Request, 'path'>>,
+  options: AcquireOptions &
+    SharedSessionOptions &
+    Partial<Pick<Request, 'data' | 'ifAvailable'>> & { preempt?: unknown },
   surplus: unknown,
 ): Promise<T | undefined> {
   checkClient(kind.call, client, 'session');
   checkArguments(kind.signature, options, surplus);
   requirePath(path);
-  checkCallOptions(kind.call, options, kind.weight === undefined ? OPTIONS : [...OPTIONS, 'weight']);
+  checkCallOptions(kind.call, options, kind.weight === undefined ? LOCK_OPTIONS : PERMIT_OPTIONS);
   if (typeof fn !== 'function')
     throw badArguments(`Invalid callback: ${describeValue(fn)}`, `Call ${kind.signature}`, path);
   const ifAvailable = flag('ifAvailable', options.ifAvailable, false);
+  const preemption = flag('preempt', options.preempt, false) ? {} : undefined;
+  if (ifAvailable && preemption) throw badArguments('preempt and ifAvailable exclude each other', 'Omit one', path);
   const { data } = options;
   if (data !== undefined && typeof data !== 'string')
     throw badArguments(`Invalid data: ${describeValue(data)}`, 'Pass a string', path);
@@ -69,7 +77,7 @@ export async function withHolding<T>(
   const { signal, timeoutMs = ifAvailable ? requestMs : undefined } = options;
   const use = new SessionUse(client, options);
   try {
-    const held = await acquire(kind, client, use, { path, data, ifAvailable }, { signal, timeoutMs });
+    const held = await acquire(kind, client, use, { path, data, ifAvailable, preemption }, { signal, timeoutMs });
     if (held === undefined) return undefined;
     const blocks = (via: object, at: string): number =>
       via === client && at === parentPath && held.ended === undefined ? weight : 0;
@@ -137,6 +145,7 @@ function errorOf(outcome: Unsuccessful, { noun }: Holdable, path: string, held: 
   const cause = outcome.kind === 'interrupted' ? outcome.reason : outcome.error;
   if (held.ended !== undefined) return lostError(path, cause, noun);
   if (outcome.kind === 'failed') return cause;
+  if (isLockCancellation(outcome.reason)) return outcome.reason;
   return interruptedError(noun, path, cause, work.isNestedInShutdown(outcome.reason));
 }
 

@@ -5,7 +5,7 @@ import { useState } from 'preact/hooks';
 import { conflictNote } from '../../texts/lock-conflict-note.js';
 import { describeBacklog } from '../../texts/semaphore-backlog.js';
 import { count, duration, escapeControls, hex, plural } from '../format.js';
-import { mayInCluster } from '../app-shell/connection.js';
+import { may, mayInCluster } from '../app-shell/connection.js';
 import { linkTo } from '../app-shell/view-links.js';
 import { clientLabel } from '../sessions/client-label.js';
 import { SessionState } from '../sessions/session-state.js';
@@ -29,6 +29,7 @@ interface LockItemProps extends LockRow {
   readonly nowMs: number;
   /** Undefined while sessions cannot be ended. */
   readonly onEnd: ((session: SessionInfo) => void) | undefined;
+  readonly onCancel: ((holder: LockEntry) => void) | undefined;
 }
 
 function kindOf({ path, holders, waiters, isElection }: LockInfo): readonly [IconNode, string] {
@@ -73,7 +74,12 @@ function StuckHandover({ locks, nowMs }: { readonly locks: readonly LockInfo[]; 
 }
 
 /** The partitions of a group, as the number that each worker owns. A button lists its `rows`. */
-export function GroupItem({ group, rows, partitions, ...shared }: GroupRow & Pick<LockItemProps, 'nowMs' | 'onEnd'>) {
+export function GroupItem({
+  group,
+  rows,
+  partitions,
+  ...shared
+}: GroupRow & Pick<LockItemProps, 'nowMs' | 'onEnd' | 'onCancel'>) {
   const [isOpen, setOpen] = useState(false);
   const workers = workersOf(partitions);
   const stuck = partitions.flatMap(({ lock, problem }) => (problem === 'stuck' ? lock : []));
@@ -113,7 +119,7 @@ export function GroupItem({ group, rows, partitions, ...shared }: GroupRow & Pic
   );
 }
 
-export function LockItem({ lock, problem, waitsFor, nowMs, onEnd }: LockItemProps) {
+export function LockItem({ lock, problem, waitsFor, nowMs, onEnd, onCancel }: LockItemProps) {
   const { path, holders, waiters, holderCount, waiterCount } = lock;
   const [icon, kind] = kindOf(lock);
   const waiting = hasWaitingSessions(lock)
@@ -139,7 +145,15 @@ export function LockItem({ lock, problem, waitsFor, nowMs, onEnd }: LockItemProp
       <ul class="holders" aria-label="Holders">
         {holderCount === 0 && <li class="quiet">No permit is held</li>}
         <Entries entries={holders} total={holderCount}>
-          {(entry) => <Holder key={entry.path} entry={entry} nowMs={nowMs} onEnd={onEnd} />}
+          {(entry) => (
+            <Holder
+              key={entry.path}
+              entry={entry}
+              nowMs={nowMs}
+              onEnd={onEnd}
+              onCancel={mayCancel(lock, entry) ? onCancel : undefined}
+            />
+          )}
         </Entries>
       </ul>
       <ol class="waiters" aria-label="Waiters">
@@ -223,7 +237,18 @@ function ClientName({ entry: { session, sessionId } }: { readonly entry: LockEnt
   );
 }
 
-function Holder({ entry, nowMs, onEnd }: Pick<LockItemProps, 'nowMs' | 'onEnd'> & { readonly entry: LockEntry }) {
+/** False for the holders that are known to ignore the request. */
+function mayCancel({ path, isElection }: LockInfo, { mode, session, sessionId }: LockEntry): boolean {
+  if (isElection || groupOf(path) !== undefined || mode === 'permit' || sessionId === 0n) return false;
+  return session?.isLease !== true && session?.client?.protocol !== 'zookeeper' && may('write', path);
+}
+
+function Holder({
+  entry,
+  nowMs,
+  onEnd,
+  onCancel,
+}: Pick<LockItemProps, 'nowMs' | 'onEnd' | 'onCancel'> & { readonly entry: LockEntry }) {
   const { session, token, createdAtMs } = entry;
   return (
     <li class="holder">
@@ -236,11 +261,18 @@ function Holder({ entry, nowMs, onEnd }: Pick<LockItemProps, 'nowMs' | 'onEnd'> 
         fencing token {String(token)} · requested {duration(nowMs - createdAtMs)} ago
         <EntryData entry={entry} />
       </small>
-      {session && onEnd && mayInCluster('operate') && (
-        <button class="small" aria-label={`End session of ${clientLabel(session)}`} onClick={() => onEnd(session)}>
-          End session
-        </button>
-      )}
+      <span class="holder-actions">
+        {onCancel && (
+          <button class="small" aria-label={`Cancel holder with token ${token}`} onClick={() => onCancel(entry)}>
+            Cancel holder
+          </button>
+        )}
+        {session && onEnd && mayInCluster('operate') && (
+          <button class="small" aria-label={`End session of ${clientLabel(session)}`} onClick={() => onEnd(session)}>
+            End session
+          </button>
+        )}
+      </span>
     </li>
   );
 }

@@ -50,6 +50,10 @@ export function jobCommand(action: string, name: string, parent: string | undefi
   return command('schedules', action, ...flags, name, ...(time === undefined ? [] : [time.toISOString()]));
 }
 
+export function cancelLockCommand(path: string, token: bigint): string {
+  return command('locks', 'cancel', path, '--fencing-token', String(token));
+}
+
 const QUOTA_FLAGS = [
   ['countSoft', '--count-soft'],
   ['countHard', '--count-hard'],

@@ -29,6 +29,8 @@ export interface TurnWaiter {
   readonly name: string;
   /** The zxid that created the entry. */
   readonly czxid: Zxid;
+  /** A write to the entry, which may cancel its owner, ends the wait as a deletion does. */
+  readonly endsOnWrite?: boolean;
   /** @param isFirst - False if the entry was deleted, or if this server cannot tell. */
   readonly onTurn: (isFirst: boolean) => void;
 }
@@ -112,6 +114,7 @@ export class LockQueues {
     const own = queue?.entries.named(waiter.name);
     // The lock may have been deleted and created again since the join, which reuses the names.
     if (queue === undefined || own === undefined || !sameZxid(own.czxid, waiter.czxid)) return false;
+    if (waiter.endsOnWrite === true && this.#wasWritten(waiter)) return false;
     queue.waiters.set(own.number, (queue.waiters.get(own.number) ?? new Set<TurnWaiter>()).add(waiter));
     this.#waiters.set(waiter, own.number);
     this.#notifyFirst(queue);
@@ -172,7 +175,7 @@ export class LockQueues {
   #onChange(position: number): void {
     const view = this.#view;
     this.#source.read(position, view);
-    if (!view.isEphemeral || (view.type !== 'created' && view.type !== 'deleted')) return;
+    if (!view.isEphemeral) return;
     const { path } = view;
     const queue = this.#queues.get(path.slice(0, path.lastIndexOf('/')));
     if (queue === undefined) return;
@@ -182,9 +185,24 @@ export class LockQueues {
     if (view.type === 'created') return this.#addChild(queue, name, view.stat);
     const entry = queue.entries.named(name);
     if (entry === undefined) return;
+    if (view.type === 'set') return this.#onWrite(queue, entry.number);
+    if (view.type !== 'deleted') return;
     queue.entries.delete(entry);
     this.#shortened.add(queue);
     this.#notify(queue, entry.number, false);
+  }
+
+  #wasWritten({ lock, name, czxid }: TurnWaiter): boolean {
+    const found = this.#tree.exists(`${lock}/${name}`);
+    return found.kind === 'exists' && found.stat !== undefined && !sameZxid(found.stat.mzxid, czxid);
+  }
+
+  #onWrite({ waiters }: Queue, number: number): void {
+    for (const waiter of waiters.get(number) ?? []) {
+      if (waiter.endsOnWrite !== true) continue;
+      this.remove(waiter);
+      waiter.onTurn(false);
+    }
   }
 
   #notifyFirst(queue: Queue): void {

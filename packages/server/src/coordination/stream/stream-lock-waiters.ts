@@ -46,6 +46,7 @@ export class StreamLockWaiters {
       lock: entry.path.slice(0, slash),
       name: entry.path.slice(slash + 1),
       czxid,
+      endsOnWrite: true,
       onTurn: (isFirst) => {
         this.#forget(waiter);
         this.#due.push({ id, czxid, isFirst });

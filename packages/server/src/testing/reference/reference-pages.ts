@@ -78,7 +78,7 @@ export function errorsPage(): string {
     '  write with an `unknown` outcome is retryable only if it has a `write_id`.',
     '',
     'The SDK adds some codes of its own: see [the client](client.md#errors). It also aborts the signal of',
-    'a [cancelled job](schedules.md#cancelled-runs) with `CANCELLED`, whose outcome is then `rejected`.',
+    'a [cancelled job](schedules.md#cancelled-runs) or lock with `CANCELLED`, with outcome `rejected`.',
     '',
     ...markdownTable(['code', 'number', 'Connect code', 'outcome', 'retryable', 'what to do'], rows),
     '',

@@ -6,6 +6,7 @@ import type { Session } from '../../../client/api/session.js';
 import type { Diagnostics } from '../../../engine/shared/background-diagnostics.js';
 import { outsideTasks } from '../../../engine/work/async-task-context.js';
 import { internalsOf } from '../internals-of.js';
+import type { SetListener } from './deletion-watch.js';
 import { RECIPE_CALL_OPTIONS, type OwnZnode } from './own-znode.js';
 import { readGrantsOf, type ReadGrants } from './policy-read-permissions.js';
 import { RecentDeletions } from './recent-deletions.js';
@@ -23,6 +24,8 @@ const ROUNDS_PER_WATCH_BY_REQUESTS = 30;
 
 /** A znode whose watch was refused. It has left the poll when one of its methods is called. */
 export interface PolledZnode extends OwnZnode {
+  /** Receives the `mzxid` of each read. */
+  readonly listener?: SetListener | undefined;
   /** It was deleted or, with an error, can no longer be read. */
   onLoss(failure?: Error): void;
   /** Asks for the watch again. If that is refused, the znode is added again. */
@@ -166,7 +169,10 @@ export class DeletionPoll {
         const answer = answers[index]!;
         if (answer.kind === 'failed') this.#onFailure(znode, answer.error);
         else if (answer.stat?.czxid !== znode.czxid) this.#lose(znode);
-        else if (this.#unread.delete(znode)) this.#znodes.set(znode, zxid);
+        else if (this.#unread.delete(znode)) {
+          this.#znodes.set(znode, zxid);
+          znode.listener?.onSet(answer.stat.mzxid);
+        }
       }
     } catch (error) {
       // One znode without a grant must not cost the others their locks.

@@ -34,14 +34,15 @@ it('a reset is a loss only if it shows another znode', () => {
   expect(onLoss).toHaveBeenCalledOnce();
 });
 
-it('a listener learns that a reset or a refused watch may hide a write', async () => {
+it('a listener learns of a write that a reset or a refused watch may hide', async () => {
   const queue = new MemoryQueue();
-  const [path, listener] = [queue.add(), { onSet: vi.fn(), onUnwatched: vi.fn() }];
+  const [path, listener] = [queue.add(), { onSet: vi.fn() }];
   const removal = new DeletionWatch(queue.session, { path, czxid: 1n }, 1n, listener);
   queue.resetWatches(path);
   queue.failWatches(path, BUSY);
-  await vi.advanceTimersByTimeAsync(0);
-  expect([listener.onSet.mock.calls.length, listener.onUnwatched.mock.calls.length]).toEqual([1, 1]);
+  expect(listener.onSet).toHaveBeenCalledOnce();
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect(listener.onSet).toHaveBeenCalledTimes(2);
   removal.ignore();
 });
 

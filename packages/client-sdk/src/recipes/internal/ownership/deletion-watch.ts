@@ -15,8 +15,6 @@ export type OnLoss = (failure?: Error) => void;
 export interface SetListener {
   /** May also report a write that the holder already knows. */
   onSet(mzxid: bigint): void;
-  /** The watch was refused, so writes may go unreported from now on. */
-  onUnwatched(): void;
 }
 
 /**
@@ -93,10 +91,10 @@ export class DeletionWatch {
       path: this.#znode.path,
       czxid: this.#znode.czxid,
       onLoss: (failure) => this.#onEnd(failure),
+      listener: this.#listener,
       watchFrom: (zxid) => this.#watchFrom(zxid),
     };
     deletionPollOf(this.#session).add(this.#polled, error);
-    this.#listener?.onUnwatched();
   }
 
   #onEnd(failure?: Error): void {

@@ -35,7 +35,8 @@ export interface Holding extends AsyncDisposable {
    * before another client can become the holder, unless the session has `endsWithConnection` and
    * its connection was cut. Check it after every `await` or long computation: `aborted` and
    * `throwIfAborted()` compare the session's expiry with the clock. It is also aborted when the
-   * client starts to close. Ownership then continues, and `close()` waits for the release.
+   * client starts to close. Ownership then continues, and `close()` waits for the release. It also
+   * continues if a lock is cancelled, for which the reason is a `CANCELLED` error.
    */
   readonly signal: AbortSignal;
   /**
@@ -191,7 +192,7 @@ export class SessionHolding extends SignalCarrier implements Holding, Ownership 
     if (signal.aborted) this.#onSessionEnd();
     if (this.#ended !== undefined || this.#leaveSession !== undefined) return;
     this.#leaveSession = onAbort(signal, () => this.#onSessionEnd());
-    this.#leaveStop = onAbort(this.#stop, () => this.#askToStop(this.#stop.reason));
+    this.#leaveStop = onAbort(this.#stop, () => this.abort(this.#stop.reason));
   }
 
   #take(): AbortSignal {
@@ -240,11 +241,12 @@ export class SessionHolding extends SignalCarrier implements Holding, Ownership 
     this.#leaveSession?.();
     clearTimeout(this.#followTimer);
     this.#stopFollowing?.();
-    this.#askToStop(reason);
+    this.abort(reason);
     if (reason !== RELEASED_REASON) this.#leaveDrain?.();
   }
 
-  #askToStop(reason: unknown): void {
+  /** Aborts the signal. Ownership continues. */
+  abort(reason: unknown): void {
     if (this.#stopped !== undefined) return;
     this.#stopped = { reason };
     for (const callback of this.#onStop) callback();

@@ -10,6 +10,9 @@ const QUERY_MS = 500;
 /** After a failure, 1, 2, 4, ... queries are skipped, up to this number. */
 const SKIPS_MAX = 256;
 
+/** A write may cancel a holder, so it counts like a deletion. */
+const TYPES = ['deleted', 'set'] as const;
+
 /** The deletions to look for. */
 export interface DeletionQuery {
   /** The root of the subtree. */
@@ -38,7 +41,7 @@ export class RecentDeletions {
     this.#caller = new Caller(clusterAccess, 'data', undefined, true);
   }
 
-  /** The deleted paths, or undefined unless the list is known to be complete. Never rejects. */
+  /** The deleted or set paths, or undefined unless the list is complete. Never rejects. */
   async list(query: DeletionQuery): Promise<ReadonlySet<string> | undefined> {
     if (query.path === this.#forbiddenPath) return undefined;
     if (this.#skipsLeft > 0) {
@@ -64,7 +67,7 @@ export class RecentDeletions {
     // This read holds the watch back until the server has applied `to`.
     const barrier = { ...IGNORED_BY_HANDOVERS, consistency: 'local', atLeast: to, timeoutMs: QUERY_MS } as const;
     caller.read({ kind: 'exists', path: caller.rooted(path) }, path, () => undefined, barrier).catch(() => undefined);
-    const options = { ...IGNORED_BY_HANDOVERS, scope: 'subtree', types: ['deleted'], from, reportGaps: true } as const;
+    const options = { ...IGNORED_BY_HANDOVERS, scope: 'subtree', types: TYPES, from, reportGaps: true } as const;
     const watch = new ZklWatch(caller, path, options);
     const timer = backgroundTimeout(() => watch.close(), QUERY_MS);
     const paths = new Set<string>();
