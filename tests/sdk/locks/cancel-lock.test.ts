@@ -185,6 +185,34 @@ it('cancelLock claims no stop of a holder that does not listen', async () => {
   expect(await cancelling).toEqual({ outcome: 'released' });
 });
 
+it('a holder finds a request that came before its turn, of which the server said nothing', async () => {
+  await new Lock(await client.session(), '/silent').acquire();
+  await using session = await client.session();
+  const turn = Promise.withResolvers<object>();
+  Object.assign(session, { awaitTurn: () => turn.promise });
+  const acquiring = new Lock(session, '/silent').acquire();
+  await untilQueued('/silent', 2);
+  const [first, second] = await queueOf('/silent');
+  const { zxid } = await other.transaction().set(second!.path, null).delete(first!.path).commit();
+  const split = (value: bigint) => ({ epoch: Number(value >> 32n), counter: Number(BigInt.asUintN(32, value)) });
+  turn.resolve({ isFirst: true, czxid: split(second!.stat!.czxid), zxid: split(zxid) });
+  await using held = await acquiring;
+  await aborted(held.signal);
+  expect(held.signal.reason).toMatchObject(CANCELLED);
+});
+
+it('holders whose watches were refused are reached too', { tags: 'slow' }, async () => {
+  const { baseUrl } = await startServer(cleanup, { limits: { watchesPerStreamMax: 1 } });
+  await using limited = createClient({ endpoints: [baseUrl] });
+  await using session = await limited.session();
+  const paths = Array.from({ length: 200 }, (_, at) => `/many/${at}`);
+  const holdings = await Promise.all(paths.map((path) => new Lock(session, path).acquire()));
+  // Only the first round of the poll reads all entries. The later ones ask the change history.
+  for (const path of paths.slice(-3)) expect(await cancelLock(limited, path)).toEqual({ outcome: 'cancelled' });
+  expect(holdings.filter(({ signal }) => signal.aborted)).toHaveLength(3);
+  await Promise.all(holdings.map((holding) => holding.release()));
+});
+
 it('a client with a chroot cancels its own lock', async () => {
   await other.create('/tenant');
   await using tenant = createClient({ endpoints: [endpoint], chroot: '/tenant' });
