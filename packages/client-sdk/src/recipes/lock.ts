@@ -125,6 +125,6 @@ export class Lock {
   }
 
   get #queueOptions(): QueueOptions {
-    return { parentPath: this.path, prefix: 'lock-', data: this.#options.data, holder: 'handle' };
+    return { parentPath: this.path, prefix: 'lock-', data: this.#options.data, holder: 'handle', isCancellable: true };
   }
 }

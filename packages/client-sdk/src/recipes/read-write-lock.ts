@@ -57,10 +57,16 @@ export class ReadWriteLock {
 
   get #reader(): QueueOptions {
     // Any other prefix blocks a reader, including that of a plain `Lock` on the same path.
-    return { parentPath: this.path, prefix: READ, waitsFor: (prefix) => prefix !== READ, holder: 'handle' };
+    return {
+      parentPath: this.path,
+      prefix: READ,
+      waitsFor: (prefix) => prefix !== READ,
+      holder: 'handle',
+      isCancellable: true,
+    };
   }
 
   get #writer(): QueueOptions {
-    return { parentPath: this.path, prefix: WRITE, holder: 'handle' };
+    return { parentPath: this.path, prefix: WRITE, holder: 'handle', isCancellable: true };
   }
 }

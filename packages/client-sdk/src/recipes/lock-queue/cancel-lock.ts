@@ -13,10 +13,12 @@ import { diagnosticsOf } from '../internal/internals-of.js';
 import { RECIPE_CALL_OPTIONS } from '../internal/ownership/own-znode.js';
 import { failAs } from '../internal/reword-error.js';
 import { contenderOf } from './entries-ahead.js';
-import { CANCELLABLE_PREFIXES } from './entry-cancellation.js';
 import type { Entry } from './queue-front.js';
 
 type Via = Pick<Calls, 'children' | 'transaction' | 'watch'>;
+
+/** Locks and read-write locks of the SDK. Other recipes may depend on an entry's version. */
+const CANCELLABLE_PREFIXES: readonly string[] = ['lock-', 'read-', 'write-'];
 
 /** The most requests that are on their way at a time. */
 const BATCH_SIZE_MAX = 256;
@@ -47,8 +49,8 @@ export interface CancelLockResult {
  * they release it. The call needs no session, and the grants `read` and `write`.
  *
  * Not guaranteed: that the holder obeys its signal. Leases, leaders, partitions, permits, jobs,
- * ZooKeeper clients and clients of 0.14 never confirm. A holder that is merely cut off or blocked
- * still finds the request later.
+ * `runOnce`, ZooKeeper clients and clients of 0.14 never confirm. A holder that is merely cut off
+ * or blocked still finds the request later.
  *
  * @param options - `timeoutMs` limits each request, and the wait for the confirmation.
  * @throws {@link ZklError} the common errors. The request may be stored then: repeat with `token`.

@@ -17,7 +17,7 @@ import {
 import { DeletionWatch, type OnLoss, type SetListener } from '../internal/ownership/deletion-watch.js';
 import { QUEUE_PAGE_SIZE, EntriesAhead, type Ahead } from './entries-ahead.js';
 import { cancelEarlier } from './cancel-lock.js';
-import { CANCELLABLE_PREFIXES, EntryCancellation } from './entry-cancellation.js';
+import { EntryCancellation } from './entry-cancellation.js';
 import { readFront, type Front } from './queue-front.js';
 import { trackHolder, trackWait, type HolderKind } from './self-deadlock.js';
 import { createEntry, type OwnEntry, type EntryOptions } from './create-entry.js';
@@ -45,6 +45,8 @@ export interface QueueOptions extends EntryOptions {
   readonly checksOwnEntry?: boolean | undefined;
   /** The holder's further permits, which are watched and deleted with the entry. */
   readonly others?: readonly OwnZnode[] | undefined;
+  /** Others may ask the owner to stop. Its recipe must then not write to the entry itself. */
+  readonly isCancellable?: boolean | undefined;
   /** Cancels earlier entries. It keeps the first join's zxid, so a rejoin spares newer calls. */
   readonly preemption?: { before?: bigint } | undefined;
 }
@@ -283,10 +285,8 @@ export class Contender implements OwnZnode {
     return (this.#deletionWatch ??= new DeletionWatch(this.#session, this, this.#seenAt, listener));
   }
 
-  /** Undefined unless this is a lock of the application. */
   #ensureCancellation(): EntryCancellation | undefined {
-    const { holder, prefix } = this.#options;
-    if (holder === undefined || !CANCELLABLE_PREFIXES.includes(prefix)) return undefined;
+    if (this.#options.isCancellable !== true) return undefined;
     return (this.#cancellation ??= new EntryCancellation(this.#session, this, this.#options));
   }
 

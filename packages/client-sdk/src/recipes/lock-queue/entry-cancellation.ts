@@ -12,9 +12,6 @@ import { CancelWatch, type Cancellable } from '../internal/ownership/cancel-watc
 import { RECIPE_CALL_OPTIONS, type OwnZnode } from '../internal/ownership/own-znode.js';
 import type { EntryOptions } from './create-entry.js';
 
-/** Locks and read-write locks of the SDK. Other recipes give a write to an entry other meanings. */
-export const CANCELLABLE_PREFIXES: readonly string[] = ['lock-', 'read-', 'write-'];
-
 const reasons = new WeakSet<ZklError>();
 
 /** Whether a signal was aborted because a lock was cancelled, as opposed to a job. */

@@ -6,7 +6,6 @@ import type { Session } from '../../../client/api/session.js';
 import type { Diagnostics } from '../../../engine/shared/background-diagnostics.js';
 import { outsideTasks } from '../../../engine/work/async-task-context.js';
 import { internalsOf } from '../internals-of.js';
-import type { SetListener } from './deletion-watch.js';
 import { RECIPE_CALL_OPTIONS, type OwnZnode } from './own-znode.js';
 import { readGrantsOf, type ReadGrants } from './policy-read-permissions.js';
 import { RecentDeletions } from './recent-deletions.js';
@@ -25,7 +24,7 @@ const ROUNDS_PER_WATCH_BY_REQUESTS = 30;
 /** A znode whose watch was refused. It has left the poll when one of its methods is called. */
 export interface PolledZnode extends OwnZnode {
   /** Receives the `mzxid` of each read. */
-  readonly listener?: SetListener | undefined;
+  readonly listener?: { onSet(mzxid: bigint): void } | undefined;
   /** It was deleted or, with an error, can no longer be read. */
   onLoss(failure?: Error): void;
   /** Asks for the watch again. If that is refused, the znode is added again. */
