@@ -236,7 +236,7 @@ describe('lock', () => {
   test('`locks cancel` exits with 3 if the holder does not confirm', async () => {
     await using other = client();
     await acquireLease(other, '/l/deaf', { ttlMs: 60_000 });
-    const run = await one(['locks', 'cancel', '/l/deaf', '--timeout', '2s']);
+    const run = await one(['locks', 'cancel', '/l/deaf', '--timeout', '2000']);
     expect([run.code, run.stderr.startsWith('STILL_RUNNING')]).toEqual([3, true]);
   });
 
