@@ -32,6 +32,7 @@ export { listJobs } from './inspect/list-jobs.js';
 export { PREVIEW_COUNT_MAX } from './recipes/schedule/preview.js';
 export { jobStatusOf } from './recipes/schedule/admin/job-status.js';
 export { Schedules } from './recipes/schedule/admin/schedules.js';
+export { cancelLock } from './recipes/lock-queue/cancel-lock.js';
 export { errorPartsOf } from './transport/errors/error-parts.js';
 export { VALUE_BYTES_LIMIT_MAX } from '@zkl/wire';
 export { deferredCloseOf } from './recipes/internal/internals-of.js';

@@ -1,5 +1,5 @@
 import type { LockEntry } from '@zkl/client-sdk/inspect';
-import { cancelLock } from '@zkl/client-sdk/web';
+import { cancelLock } from '@zkl/client-sdk/internal/tools';
 import { cancelLockCommand } from '../value/equivalent-commands.js';
 import { client } from '../app-shell/connection.js';
 import { escapeControls } from '../format.js';
