@@ -319,3 +319,32 @@ it('a group that enters while the previous round is being closed leaves together
   expect(await isPending(leaving)).toBe(true);
   await Promise.all([leaving, slow.leave()]);
 });
+
+for (const end of ['closed', 'killed'])
+  it(`a job that was ${end} during a round starts again with all its participants`, async (clients) => {
+    const { admin, client, cluster, sessions } = clients;
+    const old = client({ sessionTimeoutMs: 10_000 });
+    await Promise.all([1, 2, 3].map(async () => (await participant(old, 3)).enter()));
+    if (end === 'killed') cluster.isolate(old);
+    else await Promise.all(sessions.map((session) => session.close()));
+    const all = await Promise.all([1, 2, 3].map(() => participant(admin, 3)));
+    const entering = all.slice(1).map((each) => each.enter());
+    await sleep(20_000);
+    expect(await isPending(Promise.race(entering))).toBe(true);
+    await Promise.all([...entering, all[0]!.enter()]);
+    await Promise.all(all.map((each) => each.leave()));
+  });
+
+it('a replacement is admitted by a replacement', async ({ admin, sessions }) => {
+  await Promise.all([(await participant(admin)).enter(), (await participant(admin)).enter()]);
+  await (await participant(admin)).enter();
+  await Promise.all(sessions.slice(0, 2).map((session) => session.close()));
+  expect(await isPending((await participant(admin)).enter())).toBe(false);
+});
+
+it('a replacement enters a round of participants of 0.14, which admit nobody', async ({ admin }) => {
+  await admin.put('/round/members', '');
+  await (await admin.session()).create('/round/members/member-', null, { mode: 'ephemeralSequential' });
+  await admin.create('/round/open');
+  expect(await isPending((await participant(admin)).enter())).toBe(false);
+});

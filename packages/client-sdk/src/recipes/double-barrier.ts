@@ -1,6 +1,6 @@
 import type { Session } from '../client/api/session.js';
 import { dispose, joinSignals } from '../base/signals/join-signals.js';
-import type { WatchEvent } from '../base/api/watch.js';
+import type { Watch, WatchEvent } from '../base/api/watch.js';
 import { Contender } from './lock-queue/contender.js';
 import type { AcquireOptions } from './internal/ownership/holding.js';
 import { releaseZnode, RECIPE_CALL_OPTIONS, type OwnZnode } from './internal/ownership/own-znode.js';
@@ -12,6 +12,7 @@ import { handOver, takeOver } from './internal/handover.js';
 import { requirePath } from '../base/options/path.js';
 import { badArguments, describeValue } from '../base/options/validate.js';
 import { checkArguments } from '../base/options/call-arguments.js';
+import { admitLatecomers, ADMITS, untilAdmitted } from './double-barrier/admission.js';
 import { MEMBERS, OPEN } from './double-barrier/znode-layout.js';
 import { failAs } from './internal/reword-error.js';
 
@@ -25,6 +26,8 @@ interface Round {
   readonly own: Contender;
   /** The `open` znode, whose creation started the round. */
   readonly open: OwnZnode;
+  /** Admits the participants that restart during the round. */
+  readonly admitting: Watch;
   /** A zxid before this participant first tried to leave. The next round cannot begin earlier. */
   memberZxid?: bigint;
 }
@@ -48,8 +51,9 @@ interface Attendance {
  *
  * Not guaranteed: that the barrier opens if a participant dies before it opens. Another participant
  * must then take its place. The path can be reused only after some call of `leave` has resolved.
- * Until then the round stays open for participants that restart, even if all have died, and `enter`
- * resolves at once. Give a round that must start afresh a new path.
+ * Until then a participant that restarts enters the running round, as soon as a live participant
+ * admits it. If none is left, a new round begins once their sessions have ended. A round with a
+ * participant of 0.14 admits at once.
  *
  * After a `leave` has failed, the others may still wait for this participant. Call it again, or
  * close the session.
@@ -78,13 +82,21 @@ export class DoubleBarrier {
     using limit = waitLimitOf('enter', this.path, options, this.#session, 'event');
     const { signal } = limit;
     const join = (): Promise<Contender> =>
-      Contender.join(this.#session, { call: 'enter', parentPath: this.#members, prefix: PREFIX }, signal);
-    const own = await handOver(this.#session, this.path, join, { signal });
+      Contender.join(this.#session, { call: 'enter', parentPath: this.#members, prefix: PREFIX, data: ADMITS }, signal);
+    let own = await handOver(this.#session, this.path, join, { signal });
     using either = joinSignals([signal, this.#session.signal]);
     try {
-      const open = { path: this.path + OPEN, czxid: await this.#untilOpen(own, either.signal) };
+      let czxid = await this.#untilOpen(own, either.signal);
+      while (czxid < own.czxid && !(await untilAdmitted(this.#session, this.path, czxid, own, either.signal))) {
+        // Those who are leaving the old round wait for this entry to go.
+        await untilAborted(own.leave(), either.signal);
+        own = await join();
+        czxid = await this.#untilOpen(own, either.signal);
+      }
       await takeOver(this.#session, this.path, { signal });
-      this.#round = { own, open };
+      const open = { path: this.path + OPEN, czxid };
+      this.#round?.admitting.close();
+      this.#round = { own, open, admitting: admitLatecomers(this.#session, this.path, czxid, own) };
     } catch (error) {
       own.abandon();
       throw reasonOf(error, signal, this.#session.signal);
@@ -119,6 +131,7 @@ export class DoubleBarrier {
       const leaving = handOver(this.#session, this.path, () => round.own.leave());
       await untilAborted(leaving, either.signal);
       if (!(await isOver())) await untilEvent(watch, isOver, signal, this.#session.signal);
+      round.admitting.close();
       // Close the barrier for the next round. Every participant tries, and one succeeds. The delete
       // is conditional on the czxid, because the next round may already have opened it again.
       await untilAborted(releaseZnode(this.#session, round.open), either.signal);
@@ -190,7 +203,7 @@ export class DoubleBarrier {
     if (there !== undefined || missing > 0) return { czxid: there?.czxid, seenZxid, missing };
     if (seenZxid !== own.czxid) {
       const confirming = session.transaction().when(this.#members, { cversion }).when(own.path, { czxid: own.czxid });
-      await confirming.set(own.path, null).otherwise().commit(call).catch(failAs('enter'));
+      await confirming.set(own.path, ADMITS).otherwise().commit(call).catch(failAs('enter'));
     }
     let count = 0;
     for await (const child of session.children(this.#members, { ...call, withStat: true })) {
