@@ -227,3 +227,10 @@ for (const [otherReturns, outcome] of [
     },
   );
 }
+
+it('refuses a list far beyond the limit of watches', async ({ admin, childrenOf }) => {
+  const jobs = scheduleEach(admin, 'rows', {}, () => undefined);
+  const rows = Array.from({ length: 100_001 }, (_, at) => ({ name: `row-${at}`, cron: '@daily' }));
+  expect(() => jobs.set(rows)).toThrow('has 100001 jobs, and the limit is 100000');
+  expect(await childrenOf('/')).toEqual([]);
+});

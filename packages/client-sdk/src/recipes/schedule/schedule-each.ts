@@ -24,8 +24,8 @@ export interface ScheduledJobs extends AsyncDisposable {
    *
    * @returns The errors of invalid definitions by name, which are also logged. Those jobs stay as
    *   they were, also in a new instance, and the rest of the list applies.
-   * @throws {@link BadArgumentsError} unless this is an array of objects with distinct names and no
-   *   unknown fields. Nothing has changed then.
+   * @throws {@link BadArgumentsError} unless this is an array of at most 100,000 objects with
+   *   distinct names and no unknown fields. Nothing has changed then.
    */
   set(definitions: readonly JobDefinition[]): ReadonlyMap<string, ZklError>;
   /**

@@ -134,7 +134,8 @@ function describeUnplanned(record: JobRecord | undefined, znodes: JobZnodes, now
 function describeFailure(runs: readonly EndedRun[]): string | undefined {
   const last = openFailure(runs);
   if (last === undefined) return undefined;
-  const what = last.outcome === 'skipped' ? 'was skipped, because it was too late' : `failed: ${last.error ?? ''}`;
+  const why = last.reason === 'late' ? ', because it was too late' : `: ${last.error ?? ''}`;
+  const what = last.outcome === 'skipped' ? `was skipped${why}` : `failed${why}`;
   return `The run for ${timeText(last.until ?? last.scheduledAt)} ${what}`;
 }
 

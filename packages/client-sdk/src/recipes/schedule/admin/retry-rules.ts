@@ -1,13 +1,15 @@
 /** The rules for repeating a time that has failed, as pure functions of a job's record. */
 import { badArguments, describeValue } from '../../../base/options/validate.js';
+import { OVERRIDDEN } from '../planning/overridden-times.js';
 import { CLOCK_STEP_MS_MAX, isSameSecond, timeText, type EndedRun, type JobRecord } from '../record/job-record.js';
 import type { JobZnodes } from '../record/job-znodes.js';
 
-const isFailure = ({ outcome, reason }: EndedRun): boolean => outcome === 'failed' || reason === 'late';
+const isFailure = ({ outcome, reason, error }: EndedRun): boolean =>
+  outcome === 'failed' || reason === 'late' || error === OVERRIDDEN;
 
 /**
- * The latest run that has failed or was too late, unless one has succeeded since. A cancelled run
- * does not count, because an operator has decided on it.
+ * The latest run that has failed, was too late or was lost to another expression, unless one has
+ * succeeded since. A cancelled run does not count, because an operator has decided on it.
  */
 export function openFailure(runs: readonly EndedRun[]): EndedRun | undefined {
   return lastUnrepaired(runs.filter((run) => run.isCancelled !== true));

@@ -1,6 +1,7 @@
 import { sample } from '@zkl/dev-tools/sample';
 import { seedRange } from '@zkl/dev-tools/seeds';
 import { describe, expect, it } from 'vitest';
+import { openFailure } from '../admin/retry-rules.js';
 import type { Stat } from '../../../base/api/results.js';
 import { newRecord, parseRecord, type EndedRun, type Expression, type JobRecord } from '../record/job-record.js';
 import type { JobInstance, Pause } from '../record/job-znodes.js';
@@ -119,6 +120,13 @@ describe("a service's time, when a newer instance with another expression has le
 
   it('is recorded if the service has started another instance meanwhile', () => {
     expect(overridden('02:50').until('03:10').join(DAILY).serve().summary).toEqual(['03:00 missed']);
+  });
+
+  it('is a failure until the job has succeeded again', () => {
+    const job = overridden('02:50').until('03:10').leave().serve();
+    expect(openFailure(job.record.runs)?.scheduledAt).toBe(at('03:00'));
+    job.requestedAt = job.nowMs;
+    expect(openFailure(job.until('03:20').record.runs)).toBeUndefined();
   });
 
   it('is recorded after a manual run, and after a time of the service before the other came', () => {

@@ -16,7 +16,7 @@ import type { JobZnodes, Pause } from '../record/job-znodes.js';
 import { timetableOf } from '../cron/timetable.js';
 
 /** A new `reason` would break programs that handle all of them, so the `error` has the cause. */
-const OVERRIDDEN = 'A newer instance had another expression or zone';
+export const OVERRIDDEN = 'A newer instance had another expression or zone';
 
 /**
  * Returns the outcomes, with an expression's times up to `changedAt` as skipped. An expression that

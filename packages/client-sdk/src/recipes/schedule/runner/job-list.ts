@@ -34,6 +34,9 @@ export interface NamedRun extends ScheduledRun {
 
 export const DEFINITION_FIELDS: readonly string[] = ['name', 'cron', 'timeZone'];
 
+/** Ten times what the servers' default limits allow. A longer list would exhaust the process. */
+const JOBS_MAX = 100_000;
+
 interface Entry {
   readonly definition: JobDefinition;
   /** Has the last valid definition, if there was one. */
@@ -188,6 +191,11 @@ export class JobList {
 function namesOf(definitions: unknown): Set<string> {
   const hint = "No job was changed. Pass a list such as [{ name: 'acme', cron: '0 3 * * *' }]";
   if (!Array.isArray(definitions)) throw badArguments(`Invalid list of jobs: ${describeValue(definitions)}`, hint);
+  if (definitions.length > JOBS_MAX)
+    throw badArguments(
+      `The list has ${definitions.length} jobs, and the limit is ${JOBS_MAX}`,
+      'No job was changed. Schedule one job that finds the rows which are due instead',
+    );
   const names = new Set<string>();
   for (const definition of definitions as readonly (JobDefinition | null)[]) {
     if (typeof definition?.name !== 'string')
