@@ -82,7 +82,7 @@ export class RollbackDetector {
 
   /**
    * Whether the log has skipped `zxid`, which is logged. A zxid in the future is not lost, because
-   * a read or a watch may wait for one.
+   * a read may wait for one.
    */
   isLost(zxid: Zxid): boolean {
     const { state, view } = this.#dependencies;

@@ -29,3 +29,19 @@ it('fails a watch that is catching up when its zxid turns out to be lost', () =>
   tree.set('/a', 'x');
   expect([sink.log, watcher.state]).toEqual([['failed NOT_SYNCED'], 'ended']);
 });
+
+it.each([
+  ['resets a watch from beyond the last write', 5, undefined, ['reset historyGone 2: /a']],
+  ['keeps a watch whose zxid this server had yet to apply', 2, undefined, []],
+  ['fails a watch whose zxid cannot be checked', 5, 'noLeader', ['failed NOT_SYNCED']],
+])('%s', async (_, counter, refusal, log) => {
+  const [tree, sink] = [new TestTree(), new RecordingSink()];
+  tree.create('/a');
+  const watcher = tree.watch(sink, 'node', '/a', { from: { epoch: 1, counter } });
+  await until(() => tree.readBarriers.length > 0);
+  tree.set('/a', 'x');
+  tree.readBarriers[0]!(refusal);
+  await until(() => watcher.state === 'synced' || watcher.state === 'ended');
+  tree.hub.remove(watcher);
+  expect(sink.log).toEqual(log);
+});

@@ -40,8 +40,8 @@ export type WatchRequest = Message<"zkl.v1.WatchRequest"> & {
   /**
    * Reports the changes after this zxid; 0 means from the very beginning. If absent, the watch
    * starts now, at the zxid in the first response's header. If the server's change history does not
-   * reach back this far, the stream starts with a snapshot (a reset). If the server has not reached
-   * this zxid yet, it waits.
+   * reach back this far, the stream starts with a snapshot (a reset). So does one whose zxid is
+   * beyond the cluster's last write.
    *
    * @generated from field: optional uint64 from_zxid = 4;
    */
