@@ -17,6 +17,7 @@ export const TOKENS = { ops: 'the-token-of-ops', app: 'the-token-of-app' };
 /** The token of the caller `app`, and the paths that it may read and write. */
 interface AppRights {
   readonly token?: string;
+  readonly subject?: string;
   readonly paths?: readonly string[];
   readonly readOnly?: readonly string[];
 }
@@ -83,11 +84,11 @@ export async function startGuardedCluster(cleanup: Cleanup) {
 
 async function writePolicy(
   file: string,
-  { token = TOKENS.app, paths = ['/team/app'], readOnly = [] }: AppRights,
+  { token = TOKENS.app, subject = 'app', paths = ['/team/app'], readOnly = [] }: AppRights,
 ): Promise<void> {
   const hash = (text: string): string => `sha256:${createHash('sha256').update(text).digest('hex')}`;
   const policy = {
-    callers: { ops: { token: hash(TOKENS.ops) }, app: { token: hash(token), subject: 'app' } },
+    callers: { ops: { token: hash(TOKENS.ops) }, app: { token: hash(token), subject } },
     grants: [
       { to: 'ops', path: '/', allow: ['admin'] },
       ...paths.map((path) => ({ to: 'app', path, allow: ['read', 'write'] })),

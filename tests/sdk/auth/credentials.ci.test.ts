@@ -60,6 +60,43 @@ describe.each(CHANNELS)('credentials over %s', (channel) => {
     }
   });
 
+  const faults: [string, () => string | Promise<string>][] = [
+    ['returns expired tokens', () => cluster.signed(-2 * TOLERANCE_MS)],
+    ['throws', () => Promise.reject(new Error('sealed'))],
+    ['signs with an unknown key', () => cluster.signed(600_000).replace(/[^.]+$/, 'A'.repeat(86))],
+  ];
+  it.each(channel === 'frames' ? faults : faults.slice(0, 1))(
+    'a watch outlasts an issuer that %s, but not the revocation of its caller',
+    async (_, failing) => {
+      let issue: () => string | Promise<string> = () => cluster.signed(1_500 - TOLERANCE_MS);
+      const warnings: string[] = [];
+      const logger = { info: () => undefined, warn: ({ event }: { event: string }) => void warnings.push(event) };
+      await using client = cluster.client(channel, { credentials: { token: () => issue() }, timeoutMs: 500, logger });
+      const watch = client.watch('/team/app');
+      let lastZxid = 0n;
+      const ended = failure(watch.forEach(({ zxid }) => void (lastZxid = zxid)));
+      await watch.ready({ timeoutMs: 30_000 });
+      issue = failing;
+      await until(() => warnings.includes('still_waiting'));
+      // Calls fail at once after the time at which the client decides about its watches.
+      expect((await failure(client.get('/team/app', { timeoutMs: 3_600_000 }))).code).toBe('CREDENTIALS_REFUSED');
+      issue = () => cluster.signed(600_000);
+      const { zxid } = await cluster.ops.set('/team/app', 'later');
+      await until(() => lastZxid === zxid);
+      await cluster.setRights({ subject: 'another' });
+      expect((await ended).code).toBe('CREDENTIALS_REFUSED');
+    },
+  );
+
+  it('a watch from beyond the last write is reset, and reports the next change', async () => {
+    await using client = cluster.client(channel);
+    const { zxid } = await client.set('/team/app', 'x');
+    const events = client.watch('/team/app', { from: zxid + 1_000_000n })[Symbol.asyncIterator]();
+    expect((await events.next()).value).toMatchObject({ type: 'reset', reason: 'historyGone' });
+    await client.set('/team/app', 'y');
+    expect((await events.next()).value).toMatchObject({ type: 'set' });
+  });
+
   it('a client keeps its lock while its token is briefly missing from the policy, and resumes once it is back', async () => {
     await using client = cluster.client(channel);
     await using session = await client.session({ timeoutMs: 60_000 });

@@ -112,3 +112,20 @@ it('a listener that changes an instance or a member does not find its change in 
   expect(services.instances().map(({ value }) => value.url)).toEqual(['a/v1', 'b/v1']);
   expect(members.members().map(({ data }) => data)).toEqual(['{"url":"a"}', '{"url":"b"}']);
 });
+
+it('an announcement warns only if its id stays taken', async ({ admin, client, logged }) => {
+  const announce = (id: string) =>
+    new ServiceDirectory(client({ sessionTimeoutMs: 4_000 }), '/services').announce('mail', id, {});
+  const [live, leaving] = [announce('a'), announce('b')];
+  await Promise.all([live.ready, leaving.ready]);
+  const [waiting, successor] = [announce('a'), announce('b')];
+  await sleep(3_000);
+  await leaving.close();
+  await successor.ready;
+  expect(logged('still_waiting')).toBe(0);
+  await sleep(10_000);
+  expect(logged('still_waiting')).toBe(1);
+  await live.close();
+  await waiting.ready;
+  expect(await admin.exists('/services/mail/a')).toBeDefined();
+});

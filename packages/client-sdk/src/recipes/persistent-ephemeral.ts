@@ -1,7 +1,8 @@
 import type { Client } from '../client/api/client.js';
 import { isZklError } from '../base/api/zkl-error.js';
 import type { Session } from '../client/api/session.js';
-import { joinSignals } from '../base/signals/join-signals.js';
+import { backgroundTimeout } from '../base/runtime/keep-process-alive.js';
+import { dispose, joinSignals } from '../base/signals/join-signals.js';
 import { onAbort } from '../base/signals/on-abort.js';
 import { deferredCloseOf, diagnosticsOf, untilClosing } from './internal/internals-of.js';
 import { isTransient, pause, createRetryDelay } from './internal/retry.js';
@@ -24,7 +25,7 @@ import { createReadyPromise } from './internal/ready-promise.js';
  * cluster is unavailable. It is deleted on `close`, or one session timeout after the process dies.
  *
  * Not guaranteed: mutual exclusion; use `Lock` for that. If another session owns the path, this
- * object waits until that session ends.
+ * object waits until that session ends, and warns if that takes longer than a session timeout.
  */
 export class PersistentEphemeral implements AsyncDisposable {
   readonly path: string;
@@ -47,6 +48,7 @@ export class PersistentEphemeral implements AsyncDisposable {
   #own: OwnZnode | undefined;
   /** The last error that was reported, so that retries do not repeat it. */
   #reported: string | undefined;
+  #warning: ReturnType<typeof setTimeout> | undefined;
   readonly #made = createReadyPromise();
 
   /**
@@ -131,15 +133,30 @@ export class PersistentEphemeral implements AsyncDisposable {
   async #keepIn(session: Session, signal: AbortSignal): Promise<void> {
     const watch = session.watch(this.path, { ...IGNORED_BY_HANDOVERS, types: ['deleted'], signal });
     await watch.ready(RECIPE_CALL_OPTIONS);
+    using _ = { [dispose]: () => this.#stopWarning() };
     await untilAborted(this.#make(session), signal);
     for await (const _ of watch) await untilAborted(this.#make(session), signal);
+  }
+
+  /** The znode of a predecessor that has crashed is gone after a session timeout. */
+  #warnIfStillTaken({ timeoutMs }: Session): void {
+    const { path } = this;
+    const what = `The client waits to create ${path}, which another live session has. Give each process its own id`;
+    const warn = (): void => diagnosticsOf(this.#client).report({ event: 'still_waiting', path }, what);
+    this.#warning ??= backgroundTimeout(warn, 1.25 * timeoutMs);
+  }
+
+  #stopWarning(): void {
+    clearTimeout(this.#warning);
+    this.#warning = undefined;
   }
 
   async #make(session: Session): Promise<void> {
     try {
       const data = this.#data;
       const czxid = await this.#create(session, data);
-      if (czxid === undefined) return;
+      if (czxid === undefined) return this.#warnIfStillTaken(session);
+      this.#stopWarning();
       this.#owners.clear();
       this.#owners.add(session.id);
       this.#own = { path: this.path, czxid };

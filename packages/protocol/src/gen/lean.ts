@@ -333,6 +333,7 @@ const registry = /*@__PURE__*/ describeOutline({
       hint: 9,
       history: 12,
       rolledBack: 8,
+      needsNewToken: 8,
     },
     AttachLeader: {
       leaderId: 13,

@@ -502,7 +502,9 @@ export class OperationPipeline implements StreamConnectionEvents {
     if (detail.code === 'NO_AUTH' || detail.code === 'CREDENTIALS_REFUSED') {
       // A session keeps retrying until it expires, in case the policy gets fixed.
       if (this.#options.session !== undefined) return false;
-      this.endWatches(errorOf);
+      // Watches outlast an outage of the issuer, as they do one of the cluster.
+      const awaitsIssuer = detail.needsNewToken && !isMistake && this.#options.options.tokens?.isRenewable === true;
+      if (!awaitsIssuer) this.endWatches(errorOf);
     }
     this.#giveUpWaiting(errorOf);
     return false;

@@ -47,6 +47,10 @@ export class TokenSource {
     if (clear) throw badArguments(notInClearText(clear.address));
   }
 
+  get isRenewable(): boolean {
+    return typeof this.#token === 'function';
+  }
+
   /** The token for a call to this server. */
   tokenFor(url: string): TokenResult {
     if (!this.#mayGoTo(url))
@@ -115,7 +119,9 @@ async function answerOf(token: Token): TokenResult {
     });
     return requireToken(await Promise.race([token(), late]));
   } catch (error) {
-    return ownRefusal('CREDENTIALS_REFUSED', `credentials.token failed: ${redactText(String(error), error)}`);
+    const refusal = ownRefusal('CREDENTIALS_REFUSED', `credentials.token failed: ${redactText(String(error), error)}`);
+    refusal.detail!.needsNewToken = true;
+    return refusal;
   } finally {
     clearTimeout(timer);
   }

@@ -93,6 +93,7 @@ export function errorDetail(failure: Failure, leaderId: number): ErrorDetail {
     zxid: failure.zxid === undefined ? 0n : zxidToBigint(failure.zxid),
     hint: failure.hint ?? entry.hint,
     rolledBack: failure.rolledBack === true,
+    needsNewToken: failure.needsNewToken === true,
     ...(failure.history && { history: failure.history }),
   });
 }

@@ -27,12 +27,14 @@ export interface Failure {
   readonly isIdempotent?: boolean | undefined;
   /** The cluster has lost a write that the client has seen. */
   readonly rolledBack?: boolean | undefined;
+  /** The JWT has expired or cannot be verified now, which says nothing about its caller. */
+  readonly needsNewToken?: boolean | undefined;
 }
 
 /** Creates a failure for a request that definitely had no effect and never will. */
 export function rejected(
   code: ErrorCode,
-  details: Pick<Failure, 'path' | 'history' | 'hint' | 'rolledBack'> & { message?: string; zxid?: Zxid } = {},
+  details: Pick<Failure, 'path' | 'history' | 'message' | 'zxid' | 'hint' | 'rolledBack' | 'needsNewToken'> = {},
 ): Failure {
   return { code, outcome: 'rejected', retryable: ERROR_CODES[code].retryable, ...details };
 }

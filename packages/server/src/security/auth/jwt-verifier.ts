@@ -13,6 +13,8 @@ export const NO_KEY = 'The JWT is not signed by any key in auth.jwksFile.';
 const BUSY = 'The server has too many JWT signatures to verify: try again in a moment.';
 
 const NOT_YET_VALID = 'The JWT is not valid yet: compare the clocks of the issuer and the server.';
+/** The refusals that a fault of the issuer, of its keys' delivery or of a clock can cause. */
+export const PASSING_PROBLEMS: ReadonlySet<string> = new Set([EXPIRED, NO_KEY, BUSY, NOT_YET_VALID]);
 const COMPARED_CLAIMS = new Map([
   ['iss', { name: 'issuer (iss)', option: 'auth.jwtIssuer' }],
   ['aud', { name: 'audience (aud)', option: 'auth.jwtAudience' }],

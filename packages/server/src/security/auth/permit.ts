@@ -5,6 +5,7 @@ import { rejected, shownPath, type Failure } from '../../base/errors/request-fai
 import { auditEntriesOf } from './audit-write.js';
 import { ANYONE } from './caller.js';
 import { identify, type Identity, type Origin, type Trust } from './identify-caller.js';
+import { PASSING_PROBLEMS } from './jwt-verifier.js';
 import {
   deletesWithoutAdmin,
   missingRight,
@@ -320,7 +321,12 @@ export class Permit {
     const refusal = { ...this.#who(), method, path, code, reason };
     if (this.isEnforced) {
       refusals.refused(refusal);
-      return rejected(code, { message: reason, hint: reason, path });
+      return rejected(code, {
+        message: reason,
+        hint: reason,
+        path,
+        ...(PASSING_PROBLEMS.has(reason) && { needsNewToken: true }),
+      });
     }
     if (hasPolicy) refusals.wouldRefuse(refusal);
     return undefined;
