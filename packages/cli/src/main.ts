@@ -58,6 +58,8 @@ export async function main(words: readonly string[], environment: Environment): 
     const warning = programAt >= 0 && parsed.args.length > programAt ? ensureInitProcess() : undefined;
     if (warning !== undefined) stderr.write(`${warning}\n`);
     await using connection = new Connection(toSettings(parsed.globals, variables));
+    connection.onClusterReplaced = (message) =>
+      output.error({ error: { code: 'CLUSTER_REPLACED', message } }, () => output.style.warn(message));
     using interruptions = new TerminationSignals();
     const { signal } = interruptions;
     const { spec, args, options, globals } = parsed;

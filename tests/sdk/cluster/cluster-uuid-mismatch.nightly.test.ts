@@ -1,4 +1,11 @@
-import { createClient, type HistoryChange, type NodeClientOptions, type WatchEvent } from '@zkl/client-sdk';
+import {
+  createClient,
+  liveValue,
+  textCodec,
+  type HistoryChange,
+  type NodeClientOptions,
+  type WatchEvent,
+} from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { connect } from 'node:net';
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
@@ -14,7 +21,7 @@ async function countOf({ endpoints }: Cluster): Promise<number> {
 }
 
 describe.concurrent.each([{ stream: true }, { stream: false }])('with %o', (how) => {
-  test("a client reports once that the cluster's data was replaced, ends its sessions, resets its watches, and keeps working", async () => {
+  test("a client ends its sessions and fails its calls if the cluster's data was replaced", async () => {
     await using cluster = await Cluster.start(1);
     await using proxy = await TcpProxy.start(cluster.endpoints[0]!);
     await using client = createClient({ endpoints: [proxy.address], discover: false, timeoutMs: 30_000, ...how });
@@ -26,7 +33,6 @@ describe.concurrent.each([{ stream: true }, { stream: false }])('with %o', (how)
     const session = await client.session({ timeoutMs: 60_000 });
     const held = await new Lock(session, '/lock').acquire();
     await until(() => events.length > 0);
-    const before = (await client.cluster.status()).history;
 
     // This write is applied, but its response is lost.
     proxy.muted = true;
@@ -37,23 +43,14 @@ describe.concurrent.each([{ stream: true }, { stream: false }])('with %o', (how)
     await other.create('/new', 'of the new data');
     proxy.cut();
 
-    expect(await sent).toMatchObject({ code: 'OTHER_HISTORY', outcome: 'unknown' });
-    await until(() => events.some((event) => event.type === 'reset'));
+    expect(await sent).toMatchObject({ code: 'CLUSTER_REPLACED', outcome: 'unknown' });
     expect(session.state).toBe('expired');
     expect(session.signal.reason).toMatchObject({ code: 'SESSION_EXPIRED' });
     expect(held.signal.aborted).toBe(true);
-    const reset = events.find((event) => event.type === 'reset');
-    expect(reset).toMatchObject({ reason: 'otherHistory' });
-    expect(reset?.nodes.map(({ path }) => path)).toContain('/new');
-    expect(reset?.nodes.map(({ path }) => path)).not.toContain('/old-1');
-
-    expect((await client.get('/new', { consistency: 'local' })).text()).toBe('of the new data');
-    await client.create('/mine');
-    await until(() => events.some((event) => event.type === 'created' && event.path === '/mine'));
-    expect(await countOf(cluster)).toBe(2);
-    const now = (await client.cluster.status()).history;
-    expect(now).not.toBe(before);
-    expect(changes).toEqual([{ kind: 'replaced', before, now }]);
+    for (const call of [client.get('/new', { consistency: 'local' }), client.create('/mine')].map(failure))
+      expect(await call).toMatchObject({ code: 'CLUSTER_REPLACED', outcome: 'rejected' });
+    expect(await countOf(cluster)).toBe(1);
+    expect([changes, events.filter((event) => event.type === 'reset')]).toEqual([[], []]);
     await client.close();
     await watching.catch(() => undefined);
   });
@@ -63,19 +60,22 @@ describe.concurrent.each([{ stream: true }, { stream: false }])('with %o', (how)
     await using client = createClient({ endpoints: cluster.endpoints, timeoutMs: 30_000, ...how });
     await client.create('/a');
     await client.set('/a', 'seen');
+    const live = await liveValue(client, '/a', { schema: textCodec, default: '', onError: () => undefined });
     await replaceData(cluster);
+    await until(() => live.error?.code === 'CLUSTER_REPLACED');
+    expect([live.value, live.isCurrent]).toEqual(['seen', false]);
     await using other = createClient({ endpoints: cluster.endpoints });
     await other.create('/a');
     // The client expects version 1 of the old znode. Give the new znode the same version.
     await other.set('/a', 'of somebody else');
     expect(await failure(client.set('/a', 'mine', { version: 1 }))).toMatchObject({
-      code: 'OTHER_HISTORY',
+      code: 'CLUSTER_REPLACED',
       outcome: 'rejected',
     });
-    expect((await client.get('/a')).text()).toBe('of somebody else');
+    expect((await other.get('/a')).text()).toBe('of somebody else');
   });
 
-  test('a client with one of three endpoints finds the cluster after its data is replaced, whichever server leads', async () => {
+  test('a client with one of three endpoints refuses the cluster after its data is replaced, whichever server leads', async () => {
     await using cluster = await Cluster.start(3);
     await using client = createClient({ endpoints: cluster.endpoints.slice(0, 1), timeoutMs: 30_000, ...how });
     const changes: HistoryChange[] = [];
@@ -83,11 +83,8 @@ describe.concurrent.each([{ stream: true }, { stream: false }])('with %o', (how)
     for (let i = 0; i < 50; i += 1) await client.create(`/${i}`);
     const session = await client.session();
     await replaceData(cluster);
-    await until(() => changes.length > 0 || client.exists('/').then(() => false));
-    for (let i = 0; i < 10; i += 1) await client.create(`/${i}`);
-    expect(await countOf(cluster)).toBe(10);
-    expect(session.signal.aborted).toBe(true);
-    expect(changes.map(({ kind }) => kind)).toEqual(['replaced']);
+    expect(await failure(client.create('/late'))).toMatchObject({ code: 'CLUSTER_REPLACED' });
+    expect([await countOf(cluster), session.signal.aborted, changes]).toEqual([0, true, []]);
   });
 
   test('a client with endpoints of two clusters uses only the one that responded first, even while that one is down', async () => {

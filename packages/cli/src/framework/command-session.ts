@@ -64,7 +64,8 @@ export async function acrossSessions<T>(
       return await wait(session);
     } catch (error) {
       if (signal.aborted || !isZklError(error) || !(error.retryable || error.code === 'SESSION_EXPIRED')) throw error;
-      onRetry(error.message);
+      // The connection has reported that once, and each attempt fails at once.
+      if (error.code !== 'CLUSTER_REPLACED') onRetry(error.message);
       await delay(RETRY_MS, undefined, { signal });
     }
   }

@@ -1,6 +1,13 @@
 import { once } from 'node:events';
 import { connect, type TcpNetConnectOpts } from 'node:net';
-import { type CallOptions, type Client, createClient, type NodeClientOptions, type Session } from '@zkl/client-sdk';
+import {
+  type CallOptions,
+  type Client,
+  type ClientLogger,
+  createClient,
+  type NodeClientOptions,
+  type Session,
+} from '@zkl/client-sdk';
 import { openProcessCluster } from '../local-cluster/start-process-cluster.js';
 import type { ProcessCluster } from '../local-cluster/process-cluster.js';
 import { CLUSTER_FOLDER, findClusterFolder } from '../local-cluster/state/cluster-file.js';
@@ -63,6 +70,8 @@ export interface ShellControl {
 /** The connection to a cluster. It is opened on first use, and kept until the process exits. */
 export class Connection implements AsyncDisposable {
   readonly settings: Settings;
+  /** Receives the warning that the cluster has lost its data. A watch would wait in silence. */
+  onClusterReplaced: (message: string) => void = () => undefined;
   /** For a connection from `toServer`: the parent connection, which owns the session. */
   readonly #owner: Connection | undefined;
   /** Connections for shell commands that pass `--server`. */
@@ -104,7 +113,11 @@ export class Connection implements AsyncDisposable {
     const target = await this.#target();
     if (server !== undefined) await requireMember(target, server, timeoutMs);
     // Commands report outages themselves, on their own output.
-    const client = createClient({ ...target, logger: false, ...options, server, timeoutMs });
+    const logger: ClientLogger = {
+      info: () => undefined,
+      warn: ({ event }, message) => event === 'cluster_replaced' && (this.#owner ?? this).onClusterReplaced(message),
+    };
+    const client = createClient({ ...target, logger, ...options, server, timeoutMs });
     // A pinned client retries, so its calls need not wait for this.
     if (server !== undefined && this.settings.endpoints) void identifyEndpoints(client);
     return client;

@@ -2,6 +2,7 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import {
   createClient,
   isZklError,
+  withLock,
   type Client,
   type ClientLogger,
   type HistoryChange,
@@ -13,6 +14,8 @@ import { createClientOver } from './create-client-over.js';
 
 const first = new Uint8Array(16).fill(0x11);
 const second = new Uint8Array(16).fill(0x22);
+/** The source of a restore that the client has not known. */
+const ancestor = new Uint8Array(16).fill(0x33);
 const PATIENT = { timeoutMs: 15_000 };
 const changed = (kind: HistoryChange['kind']): HistoryChange[] => [
   { kind, before: '11'.repeat(16), now: '22'.repeat(16) },
@@ -53,6 +56,7 @@ describe('over the stream', () => {
     const writes = [client.delete('/a'), client.delete('/b')];
     await vi.waitFor(() => expect(server.applied).toContain('/b'), { timeout: 10_000, interval: 0 });
     server.history = second;
+    server.parentHistory = ancestor;
     return { server, client, changes, writes, logger };
   }
 
@@ -68,6 +72,24 @@ describe('over the stream', () => {
     const warning: unknown[] = [{ event: 'cluster_replaced' }, expect.stringMatching(/from 1{32} to 2{32}/)];
     const warnings = logger.warn.mock.calls.filter(([{ event }]) => event === 'cluster_replaced');
     expect(warnings).toEqual(Array.from({ length: times }, () => warning));
+  });
+
+  it('a client refuses a cluster that has started empty, and follows its restore', async () => {
+    const { server, client, changes, writes, logger } = await startUnanswered();
+    const outcomes = writes.map(failure);
+    server.parentHistory = new Uint8Array(0);
+    server.cut();
+    const refusal = { code: 'CLUSTER_REPLACED', message: expect.stringMatching(/Restore .* or restart/) as string };
+    for (const error of await Promise.all(outcomes)) expect(error).toMatchObject({ ...refusal, outcome: 'unknown' });
+    const calls = [client.delete('/refused'), client.cluster.members(), withLock(client, '/lock', () => undefined)];
+    for (const error of await Promise.all(calls.map(failure)))
+      expect(error).toMatchObject({ ...refusal, outcome: 'rejected' });
+    expect(logger.warn.mock.calls.filter(([{ event }]) => event === 'cluster_replaced')).toHaveLength(1);
+    expect(changes).toEqual([]);
+    server.parentHistory = first;
+    await client.delete('/c');
+    expect(server.applied).toEqual(['/answered', '/a', '/b', '/c']);
+    expect(changes).toEqual(changed('restored'));
   });
 
   it('a client whose data were restored sends what has no answer again, under its numbers', async () => {
@@ -101,6 +123,7 @@ describe('by calls of their own', () => {
     const client = createClient({ endpoints: cluster.endpoints, stream: false, ...PATIENT });
     const changes = tellingOf(client);
     await client.create('/a', 'one');
+    cluster.parentHistory = ancestor;
     return { cluster, client, changes };
   }
 

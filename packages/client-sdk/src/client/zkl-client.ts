@@ -63,6 +63,11 @@ export class ZklClient extends ZklCalls implements Client {
       this.#onUuidChange(change);
       if (change.kind === 'replaced') options.diagnostics.reportReplaced(change.before, change.now);
     };
+    this.#clusterAccess.clusterUuids.onUnrelated.add((explanation) => {
+      options.diagnostics.report({ event: 'cluster_replaced' }, explanation);
+      // New clients can already take the locks of these sessions.
+      for (const session of [...this.sessions]) session.onClusterGone(explanation);
+    });
     this.caller = new Caller(this.#clusterAccess, 'data');
     this[INTERNALS] = createInternals(this.caller, undefined, (lateMs) =>
       this.#opener?.pipeline.isWanted() === true ? this.#opener.stalledBy(lateMs) : undefined,

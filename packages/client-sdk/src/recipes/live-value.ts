@@ -4,11 +4,11 @@ import type { Watch } from '../base/api/watch.js';
 import { isZklError, makeError, type ZklError } from '../base/api/zkl-error.js';
 import { badArguments, onlyKnown, integerOption } from '../base/options/validate.js';
 import { requirePath } from '../base/options/path.js';
-import { joinSignals } from '../base/signals/join-signals.js';
+import { dispose, joinSignals } from '../base/signals/join-signals.js';
 import { checkArguments, checkCallOptions, checkClient } from '../base/options/call-arguments.js';
 import { convert, toCodec, type Codec, type StandardSchema } from '../client/typed-znode/codec.js';
 import { TIMEOUT_MS_MAX } from '../engine/shared/resolve-options.js';
-import { diagnosticsOf, drainOf } from './internal/internals-of.js';
+import { diagnosticsOf, drainOf, internalsOf } from './internal/internals-of.js';
 import { pause } from './internal/retry.js';
 import { TypedWatch, type TypedEvent } from '../client/typed-znode/typed-watch.js';
 import type { UpdateResult } from '../client/typed-znode/typed-node.js';
@@ -132,7 +132,16 @@ export async function liveValue<T>(client: Client, path: string, options: LiveVa
   /** Watches the znode until the application stops it, and then rejects with the reason. */
   async function follow(): Promise<never> {
     using either = joinSignals([signal, closing.signal]);
-    for (;;) {
+    const unrelated = internalsOf(client).caller?.clusterAccess.clusterUuids.onUnrelated;
+    let replaced: ZklError | undefined;
+    // The next watch begins with a snapshot, which clears the error once the data are back.
+    const onUnrelated = (message: string): void => {
+      replaced = makeError({ code: 'CLUSTER_REPLACED', message, outcome: 'rejected', retryable: true, path });
+      watch?.close();
+    };
+    unrelated?.add(onUnrelated);
+    using _ = { [dispose]: () => unrelated?.delete(onUnrelated) };
+    for (; ; replaced = undefined) {
       try {
         watch = client.watch(path, { snapshot: true, data: true, signal: either.signal });
         for await (const event of new TypedWatch(watch, decode)) {
@@ -143,7 +152,7 @@ export async function liveValue<T>(client: Client, path: string, options: LiveVa
           loaded.resolve();
           wake();
         }
-        throw closedError();
+        throw replaced ?? closedError();
       } catch (error) {
         wake();
         either.signal.throwIfAborted();

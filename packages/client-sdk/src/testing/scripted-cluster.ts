@@ -31,7 +31,7 @@ class ScriptedCluster {
   readonly calls: string[] = [];
   /** By method, how unary calls fail. */
   readonly failures: Record<string, ErrorCode | 'silent' | undefined> = {};
-  view = { leaderId: 1, epoch: 1, history: new Uint8Array(16).fill(1) };
+  view = { leaderId: 1, epoch: 1, history: new Uint8Array(16).fill(1), parentHistory: new Uint8Array(0) };
   supportsAwaitTurn = true;
   supportsCreateWithContainers = false;
   /** Replaces the handshake of new streams. */

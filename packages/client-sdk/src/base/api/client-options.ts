@@ -7,11 +7,11 @@ export interface ClientLogFields {
    * - `connection_lost`: a connection that is needed broke, or its server cannot serve; once for
    *   each outage or failover.
    * - `connection_restored`: the outage is over; logged with `info`.
-   * - `cluster_replaced`: the client has switched to a cluster with unrelated data.
+   * - `cluster_replaced`: the cluster has started empty, or from a backup with another UUID.
    * - `session_expired`: a session has expired.
    * - `lock_lost`: a lock, a leadership, a permit or a partition was lost while it was held.
    * - `still_waiting`: a watch or a recipe has been failing for the client's `timeoutMs`, and keeps
-   *   trying; once for each outage.
+   *   trying; once for each outage. Or an announcement waits for the znode of a live session.
    * - `live_value_failed`: a live value without `onError` has invalid data, or its watch was
    *   refused.
    * - `live_value_edited`: the application edited `value` in place, which was undone; once for each

@@ -68,6 +68,7 @@ export type ClientErrorCode =
   | 'CLIENT_OVERLOADED'
   | 'PROTOCOL'
   | 'TLS_FAILED'
+  | 'CLUSTER_REPLACED'
   | 'INVALID_VALUE'
   | 'HISTORY_GONE'
   | 'LOCK_LOST';

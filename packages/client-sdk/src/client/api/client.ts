@@ -140,8 +140,8 @@ export interface Client extends Calls, AsyncDisposable {
   onState(callback: (state: ClientState) => void): () => void;
 
   /**
-   * Calls `callback` when the client switches to a cluster with a different cluster UUID: the
-   * cluster was bootstrapped again (`replaced`) or restored from a backup (`restored`). By then the
+   * Calls `callback` when the client switches to a cluster with a different cluster UUID: a
+   * restore of a backup of the known one (`restored`) or of another (`replaced`). By then the
    * client's sessions have expired, and calls that depended on the lost data have rejected with
    * `OTHER_HISTORY`. Watches continue with a `reset` event. The client does not switch while a
    * server that responds has the old cluster UUID, unless the old cluster has no leader and a

@@ -214,6 +214,10 @@ export class ZklSession extends ZklCalls implements Session, SessionInternals {
     this.#expire('SESSION_EXPIRED', `has expired: the cluster's data were ${kind}`);
   }
 
+  onClusterGone(explanation: string): void {
+    this.#expire('SESSION_EXPIRED', `has expired. ${explanation}`);
+  }
+
   /** Reconnects if the client has been pinned to a different server. */
   reroute(): void {
     this.caller.pipeline.reroute();

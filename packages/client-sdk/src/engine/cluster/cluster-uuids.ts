@@ -1,7 +1,7 @@
 import { create } from '@bufbuild/protobuf';
 import { ClusterService, ListMembersRequestSchema, type ListMembersResponse } from '@zkl/protocol/lean';
-import type { Failure } from '../../transport/errors/call-failure.js';
-import type { UnaryResult } from '../../transport/channel/channel.js';
+import { ownRefusal, type Failure } from '../../transport/errors/call-failure.js';
+import type { Refusal, UnaryResult } from '../../transport/channel/channel.js';
 import type { Endpoint } from './endpoint.js';
 import type { Router } from './router.js';
 import {
@@ -29,8 +29,8 @@ const AVOID_OWN_MS = 5_000;
 /** The client has switched to a different cluster UUID, or its cluster was rolled back. */
 export interface HistoryChange {
   /**
-   * - `replaced`: the data are unrelated to the old data. Anything that the client has read or
-   *   written may be missing, and zxids start over.
+   * - `replaced`: the cluster was restored from a backup with another cluster UUID than the client
+   *   knew, as in a second restore. Anything that the client has read or written may be missing.
    * - `restored`: the cluster was restored from a backup. Writes made after the backup are lost,
    *   and zxids keep increasing. If `before` equals `now`, its data directories were replaced by
    *   older copies instead, and zxids may repeat.
@@ -59,6 +59,11 @@ export class ClusterUuids {
   onChange: (change: HistoryChange) => void = () => undefined;
   /** The number of such switches. */
   changes = 0;
+  /** Called once for each cluster that has taken the place of the known one without its data. */
+  readonly onUnrelated = new Set<(explanation: string) => void>();
+  /** What calls fail with, if the last query of all endpoints has found such a cluster. */
+  refusal: Refusal | undefined;
+  #lastExplanation: string | undefined;
   readonly #router: Router;
   #known: KnownIdentity = NOTHING_KNOWN;
   readonly #suspects = new Set<Endpoint>();
@@ -153,6 +158,8 @@ export class ClusterUuids {
     const answers = await this.#askAll(before, endpoints);
     if (this.#closed) return;
     const finding = judge(before, [...answers.values()], own.length);
+    this.refusal = undefined;
+    if (finding.kind === 'unrelated') return this.#refuse(finding.told);
     if (finding.kind === 'replaced' || finding.kind === 'restored') return this.#adopt(finding.kind, finding.told);
     if (finding.kind === 'open') return;
     for (const endpoint of endpoints) {
@@ -184,6 +191,17 @@ export class ClusterUuids {
         });
       }
     });
+  }
+
+  #refuse({ history }: ReportedIdentity): void {
+    const [before = 'none', now = 'none'] = [this.id, history].map(historyText);
+    const explanation =
+      `The zkl cluster has started without its data: its UUID was ${before}, and is ${now}. ` +
+      'Restore a backup, or restart this application to use the new cluster';
+    this.refusal = ownRefusal('CLUSTER_REPLACED', explanation);
+    if (explanation === this.#lastExplanation) return;
+    this.#lastExplanation = explanation;
+    for (const listener of this.onUnrelated) listener(explanation);
   }
 
   #adopt(kind: HistoryChange['kind'], told: ReportedIdentity): void {

@@ -72,6 +72,7 @@ describe('a client of a cluster whose members change', () => {
     await client.register.read();
     await client.cluster.statusAll();
     await vi.advanceTimersByTimeAsync(1_000);
+    cluster.parentHistory = cluster.history;
     cluster.history = new Uint8Array(16).fill(2);
     cluster.list = listOf(0n, 1, 2);
     await vi.waitFor(() => client.register.read(), { timeout: 20_000 });

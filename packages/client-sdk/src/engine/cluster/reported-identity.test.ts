@@ -62,8 +62,8 @@ describe('what a client goes on with', () => {
   });
 
   it('others, when more than half of its own endpoints name the same', () => {
-    const replaced = answer({ history: other });
-    expect(judge(mine, [replaced], 1)).toEqual({ kind: 'replaced', told: { history: other } });
+    const replaced = answer({ history: other, parentHistory: third });
+    expect(judge(mine, [replaced], 1)).toEqual({ kind: 'replaced', told: replaced.told });
     expect(judge(mine, [replaced, replaced], 3).kind).toBe('replaced');
     expect(judge(mine, [replaced], 2).kind).toBe('open');
     expect(judge(mine, [replaced, answer({ history: third })], 3).kind).toBe('open');
@@ -73,10 +73,15 @@ describe('what a client goes on with', () => {
     expect(judge(mine, [], 1).kind).toBe('open');
   });
 
-  it('others of another name, where servers know no history', () => {
-    const replaced = answer({ clusterId: 'new' });
-    expect(judge(mine, [replaced, replaced, answer({ clusterId: 'newer' })], 3).kind).toBe('replaced');
-  });
+  it.each([{ history: other }, { history: other, parentHistory: new Uint8Array(0) }, { clusterId: 'new' }])(
+    'no cluster that has started empty (%#)',
+    (told) => {
+      const empty = answer(told);
+      expect(judge(mine, [empty, empty, answer({ clusterId: 'newer' })], 3).kind).toBe('unrelated');
+      expect(judge(mine, [empty], 3).kind).toBe('open');
+      expect(judge(mine, [empty, empty, answer({ history: known })], 3).kind).toBe('stays');
+    },
+  );
 
   it('a backup that has a leader, when the data that it knows have none', () => {
     const kindOf = (oldLeader: number, told: ReportedIdentity) =>

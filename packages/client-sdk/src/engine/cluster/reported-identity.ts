@@ -48,11 +48,12 @@ export function mergeReported(known: KnownIdentity, told: ReportedIdentity): Kno
 
 /**
  * The decision after all endpoints were queried. `open` means that no server has the known cluster
- * UUID, and that it is unclear which cluster replaces it.
+ * UUID, and that it is unclear which cluster replaces it. `unrelated` means that the cluster which
+ * replaces it was not restored, and must not be used.
  */
 export type Finding =
   | { readonly kind: 'stays' | 'open' }
-  | { readonly kind: 'replaced' | 'restored'; readonly told: ReportedIdentity };
+  | { readonly kind: 'replaced' | 'restored' | 'unrelated'; readonly told: ReportedIdentity };
 
 /** The response of one endpoint. */
 export interface HistoryAnswer {
@@ -65,8 +66,9 @@ export interface HistoryAnswer {
 /**
  * Decides which cluster the client uses. It stays with the known cluster UUID while any server has
  * it, unless none of those has a leader and a restored copy has one. Otherwise it switches to a
- * restored copy. It switches to an unrelated cluster only if more than half of the configured
- * endpoints report that cluster.
+ * restored copy. Any other cluster counts only if more than half of the configured endpoints report
+ * it. The client switches to that if it was restored too, as from an older backup. One that has
+ * started empty would reset the application's settings, repeat its jobs and lower its tokens.
  */
 export function judge(known: KnownIdentity, answers: readonly HistoryAnswer[], ownEndpoints: number): Finding {
   const others = answers.filter(({ isSame }) => isSame === false);
@@ -79,7 +81,7 @@ export function judge(known: KnownIdentity, answers: readonly HistoryAnswer[], o
   const own = others.filter(({ isOwn }) => isOwn);
   for (const { told } of own) {
     const agreeing = own.filter((other) => nameOf(other.told) === nameOf(told)).length;
-    if (agreeing * 2 > ownEndpoints) return { kind: 'replaced', told };
+    if (agreeing * 2 > ownEndpoints) return { kind: told.parentHistory?.byteLength ? 'replaced' : 'unrelated', told };
   }
   return { kind: 'open' };
 }

@@ -223,6 +223,7 @@ export class UnaryCall<I extends DescMessage, O extends DescMessage, T> {
     const { clusterUuids } = this.#options;
     const { changes } = clusterUuids;
     await this.#until(clusterUuids.settle(endpoint));
+    if (clusterUuids.refusal) throw refusalError(this.#call, clusterUuids.refusal, endpoint.address);
     if (clusterUuids.changes === changes) this.#rounds.tried.add(endpoint);
     else this.#rounds.tried.clear();
   }

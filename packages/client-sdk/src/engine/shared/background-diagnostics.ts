@@ -79,12 +79,12 @@ export class Diagnostics {
     else this.#warnOnce(fields.event, key, what, fields.err);
   }
 
-  /** Reports a switch to unrelated data, given the old and the new cluster UUID. */
+  /** Reports a switch to a restore of other data, given the old and the new cluster UUID. */
   reportReplaced(before = 'unknown', now = 'unknown'): void {
     this.report(
       { event: 'cluster_replaced' },
-      `The zkl cluster was replaced: its UUID changed from ${before} to ${now}. Earlier data may be missing, ` +
-        'and fencing tokens start over. If this is not intended, stop the servers and restore a backup',
+      `The zkl cluster was replaced: its UUID changed from ${before} to ${now}. It was restored ` +
+        'from a backup with another UUID, so earlier data may be missing. Check that it was the right backup',
     );
   }
 

@@ -35,9 +35,14 @@ export function isTransient(error: unknown): boolean {
  * Opens a session, retrying for as long as the cluster is unavailable. After the timeout of a
  * shutdown it makes only one more attempt, so that an outage cannot keep the process alive.
  *
+ * @param finalCode - An error code that is not retried, although it is transient.
  * @throws `ABORTED` if the signal is aborted, `CLIENT_CLOSED`, and any other non-transient error.
  */
-export async function openSessionWithRetry(client: Pick<Client, 'session'>, options: SessionOptions): Promise<Session> {
+export async function openSessionWithRetry(
+  client: Pick<Client, 'session'>,
+  options: SessionOptions,
+  finalCode?: string,
+): Promise<Session> {
   let pauseAfter: ReturnType<typeof createRetryDelay> | undefined;
   for (;;) {
     const isLast = drainOf(client).isOverdue;
@@ -47,6 +52,7 @@ export async function openSessionWithRetry(client: Pick<Client, 'session'>, opti
       return await opening;
     } catch (error) {
       if (isLast || options.signal?.aborted === true || !isTransient(error)) throw error;
+      if (isZklError(error) && error.code === finalCode) throw error;
       await pauseAfter(error);
     }
   }

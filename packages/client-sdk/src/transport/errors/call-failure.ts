@@ -44,10 +44,15 @@ export function attemptsOfRead(path: string | undefined): CallAttempts {
 
 /**
  * Errors that are reported immediately although a later call may succeed. The application first has
- * to close something or upgrade, which it cannot do while the client retries silently.
+ * to close something, upgrade or restart, which it cannot do while the client retries silently.
  * TOO_MANY_SESSIONS is also decided in the log, so a retry of the same write gets the same result.
  */
-const TOLD_AT_ONCE: ReadonlySet<string> = new Set(['TOO_MANY_CONNECTIONS', 'TOO_MANY_SESSIONS', 'UNIMPLEMENTED']);
+const TOLD_AT_ONCE: ReadonlySet<string> = new Set([
+  'TOO_MANY_CONNECTIONS',
+  'TOO_MANY_SESSIONS',
+  'UNIMPLEMENTED',
+  'CLUSTER_REPLACED',
+]);
 
 /**
  * Whether to report a failure as soon as all servers were tried, without waiting for the deadline.

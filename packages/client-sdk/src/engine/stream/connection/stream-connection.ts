@@ -404,6 +404,7 @@ export class StreamConnection {
     this.#state = 'finding';
     void clusterUuids.settle(endpoint).then(() => {
       if (this.#state !== 'finding') return;
+      if (clusterUuids.refusal) this.#rounds.note(endpoint.address, clusterUuids.refusal);
       if (clusterUuids.changes !== changes) this.#rounds.tried.clear();
       this.#state = 'idle';
       this.#connectIfWanted();

@@ -209,6 +209,7 @@ it('writes for data that were replaced fail, also behind an aborted one, and rea
   await advance();
   await aborted.abort();
   cluster.view.history = new Uint8Array(16).fill(2);
+  cluster.view.parentHistory = new Uint8Array(16).fill(3);
   await cluster.cut();
   expect(write.error).toMatchObject({ outcome: 'unknown' });
   expect(cluster.stream.received).toEqual(['read /read']);

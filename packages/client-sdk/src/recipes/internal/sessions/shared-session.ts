@@ -108,13 +108,15 @@ class SharedSession {
     // If several callers find that the session has ended, only the first opens a new one.
     if (this.#session === present || this.#session === undefined) {
       const { signal } = (this.#opening = new AbortController());
-      this.#session = openSessionWithRetry(this.#client, { ...this.#options, signal }).then((session) => {
-        deferredCloseOf(session)?.allow();
-        if (signal.aborted) return session;
-        this.#open = session;
-        onAbort(session.signal, () => this.#open === session && this.#close());
-        return session;
-      });
+      this.#session = openSessionWithRetry(this.#client, { ...this.#options, signal }, 'CLUSTER_REPLACED').then(
+        (session) => {
+          deferredCloseOf(session)?.allow();
+          if (signal.aborted) return session;
+          this.#open = session;
+          onAbort(session.signal, () => this.#open === session && this.#close());
+          return session;
+        },
+      );
       const waiting = (this.#waiting = new Set<() => void>());
       const onSettled = (): void => {
         if (this.#waiting === waiting) this.#waiting = undefined;
