@@ -1,4 +1,4 @@
-import { cancelLock } from '@zkl/client-sdk/recipes/with-lock';
+import { cancelLock } from '@zkl/client-sdk/internal/tools';
 import { zxid } from '../../framework/arguments/option-parsers.js';
 import { type CommandSpec, defineCommand } from '../../framework/command.js';
 import { callOptions } from '../../framework/context.js';
