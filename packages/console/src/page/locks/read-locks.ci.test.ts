@@ -107,3 +107,16 @@ it('takes a silent waiter for a problem of a semaphore, but not of a lock', asyn
   ]);
   expect(summary(await readLocks(server, { roots: ['/'] }))).toEqual(['/s silent', '/a']);
 });
+
+it('shows the deadlocks of functions by what they wait for, also in one semaphore', async () => {
+  const waiting = (path: string, mode: LockEntry['mode'], ...waitsFor: string[]): LockInfo => {
+    const { holders, ...rest } = lock(path, 1, 1);
+    return { ...rest, holders: [{ ...holders[0]!, mode, waitsFor }] };
+  };
+  const cycle = [waiting('/a', 'exclusive', '/c'), waiting('/b', 'exclusive', '/a'), waiting('/c', 'exclusive', '/b')];
+  const server = serverOf([...cycle, waiting('/limit', 'permit', '/limit'), waiting('/queued', 'exclusive')]);
+  expect(summary(await readLocks(server, { roots: ['/'] }))).toEqual([
+    ...['/a deadlock /c', '/b deadlock /a', '/c deadlock /b'],
+    ...['/limit deadlock /limit', '/queued'],
+  ]);
+});

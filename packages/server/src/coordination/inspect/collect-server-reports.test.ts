@@ -71,3 +71,27 @@ it('owners are listed by their largest share, then by their requests, and at mos
     ]);
   }
 });
+
+it.each([
+  [true, []],
+  [false, [[3n, []]]],
+])('a holder waits for what its own session reports, if the peer responds: %s', async (responds, ofUnknown) => {
+  const server = new TestCoordination().become('leading');
+  const { levels, transport } = server.replica;
+  const [functions, handles] = [true, false].map((reportsWaits) => {
+    const session = server.openSession();
+    new TestStream(server).hello(session, { reportsWaits });
+    return zxidToBigint(session);
+  });
+  await vi.advanceTimersByTimeAsync(1);
+  Object.defineProperty(levels, 'members', { value: [{ ...levels.allMembers[0]!, id: 2 }] });
+  transport.sendControl = (_to, { value }) =>
+    responds && server.fromPeer('queryResponse', { ...(value as object), sessions: [], waits: [] });
+  const { inspection } = server.coordination;
+  inspection.waitReports.set(functions!, [{ path: '/own', tokens: [1n] }]);
+  inspection.waitReports.set(handles!, [{ path: '/forged', tokens: [1n, 2n] }]);
+  const holders = [functions!, handles!, 5n].map((sessionId, at) => ({ sessionId, czxid: BigInt(at + 1) }));
+  const waits = inspection.waitsOf(holders);
+  await vi.advanceTimersByTimeAsync(2_000);
+  expect([...(await waits)]).toEqual([[1n, ['/own']], ...ofUnknown]);
+});
