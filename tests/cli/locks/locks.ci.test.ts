@@ -101,8 +101,12 @@ describe.skipIf(process.platform === 'win32')('lock inside lock', () => {
     const daemon = inner('/daemon', '--', 'sh', '-c', 'echo $$ > "$0"', pidFile);
     const outer = one(['lock', '/daemon', '--', 'node', '-e', program, ...daemon]);
     await using observer = client();
-    await expect.poll(async () => (await observer.exists('/daemon'))?.numChildren, { timeout: 30_000 }).toBe(2);
-    await writeFile(done, '');
+    try {
+      await expect.poll(async () => (await observer.exists('/daemon'))?.numChildren, { timeout: 30_000 }).toBe(2);
+    } finally {
+      await writeFile(done, '');
+      await outer;
+    }
     expect((await outer).code).toBe(0);
     await pidIn(pidFile);
   });
