@@ -1,5 +1,5 @@
 /** The logger, the listing of locks and the server's check must agree on what is a deadlock. */
-import { Lock, withLock, withPermit, type Client, type ClientOptions } from '@zkl/client-sdk';
+import { cancelLock, Lock, withLock, withPermit, type Client, type ClientOptions } from '@zkl/client-sdk';
 import { findDeadlocks, Inspector } from '@zkl/client-sdk/inspect';
 import { withAllHolders } from '@zkl/console/internal';
 import { startTestCluster, type TestCluster } from '@zkl/testing';
@@ -162,6 +162,17 @@ it('queued tasks, chains, and a semaphore with a working holder are no deadlock'
     scene.start(1, lock('/z'));
     await sleep(REPORTED_MS);
     expect([await scene.deadlocks(), scene.logged]).toEqual([[], []]);
+  }));
+
+it('a cancellation ends a deadlock if the holder passes its signal on', () =>
+  play(async (scene) => {
+    const client = scene.client(0);
+    const task = (outer: string, inner: string): Promise<string> =>
+      withLock(client, outer, ({ signal }) => sleep(500).then(() => withLock(client, inner, () => 'ok', { signal })));
+    const results = Promise.allSettled([task('/x', '/y'), task('/y', '/x')]);
+    await sleep(1_000);
+    await cancelLock(scene.client(1), '/x');
+    expect(await results).toMatchObject([{ reason: { code: 'CANCELLED' } }, { value: 'ok' }]);
   }));
 
 it('a session of handles waits for all that it has asked for', { tags: 'slow' }, () =>

@@ -88,7 +88,7 @@ export const PROBLEMS = {
     'See what uses the quota with `zkl du PATH`, and delete what is not needed. Or raise it with `zkl quota set PATH LIMITS`.',
   ),
   ZklDeadlock: warning(
-    'See the holders with `zkl locks PATH`. If they are stuck, restart one of them, or release its locks with `zkl sessions end SESSION`. Then make the application acquire these locks in one order.',
+    'See the holders with `zkl locks PATH`. If they are stuck, stop the holder of one lock with `zkl locks cancel PATH`. If it ignores that, or holds a permit, restart it, or release all its locks with `zkl sessions end SESSION`. Then make the application acquire these locks in one order.',
   ),
   ZklJobFailed: warning(
     'Read the error with `zkl schedules PATH`, and fix its cause. Then repeat the run with `zkl schedules retry PATH`.',
