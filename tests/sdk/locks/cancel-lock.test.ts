@@ -82,6 +82,8 @@ it.each([true, false])('a cancelled waiter does not start if its turn comes at o
   await using via = createClient({ endpoints: [endpoint], stream });
   const path = `/at-once-${stream}`;
   await new Lock(await client.session(), path).acquire();
+  // A first call on a new client may wait with watches instead of for its turn.
+  await withLock(via, `${path}-warm`, () => undefined);
   const waiter = call(path, {}, via);
   await untilQueued(path, 2);
   const [first, second] = await queueOf(path);
