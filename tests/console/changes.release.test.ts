@@ -105,7 +105,7 @@ describe.skipIf(!hasChromium)("the console's changes page", () => {
     await expectNoOverflow(page, 'changes-kept');
   });
 
-  it('the changes page reports data that were replaced while it was not shown, and follows the new ones', async () => {
+  it('the page reports a cluster that has started empty, and shows it after a reload', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl, client, server } = await startConsole(cleanup);
     await client.create('/a');
@@ -118,9 +118,10 @@ describe.skipIf(!hasChromium)("the console's changes page", () => {
     await server.stop({ graceful: false });
     const next = await startConsole(cleanup, { port });
     await next.client.create('/new');
+    await page.getByText('has started without its data').first().waitFor();
+    await page.reload();
     await treeRow(page, 'new').waitFor();
     await page.goBack();
-    await row(page, 'data was replaced').waitFor();
     await untilWatching(page, next.client, '/new');
   });
 

@@ -234,3 +234,14 @@ it('refuses a list far beyond the limit of watches', async ({ admin, childrenOf 
   expect(() => jobs.set(rows)).toThrow('has 100001 jobs, and the limit is 100000');
   expect(await childrenOf('/')).toEqual([]);
 });
+
+it('a job resumes promptly when a cluster that had started empty is restored', async ({ client, logged }) => {
+  const [own, fn] = [client(), vi.fn()];
+  const refusing = vi.spyOn(own, 'session').mockRejectedValue(refusal('CLUSTER_REPLACED', true));
+  schedule(own, 'job', { cron: '* * * * * *' }, fn);
+  await sleep(40_000);
+  expect(logged('recipe_failed')).toBe(1);
+  refusing.mockRestore();
+  await sleep(3_000);
+  expect(fn).toHaveBeenCalled();
+});

@@ -106,6 +106,8 @@ export class Runner {
         // Somebody has deleted some of the job's znodes.
         if (isZklError(error, 'LOCK_LOST') || isZklError(error, 'NO_NODE')) void this.#registration.remove();
         if (!isZklError(error, 'LOCK_LOST')) this.#report(error);
+        // A restore ends this, and the job must then resume as promptly as after an outage.
+        if (isZklError(error, 'CLUSTER_REPLACED')) this.#failures = 0;
         await pause(signal, Math.min(RETRY_MS_MAX, RETRY_MS_MIN * 2 ** this.#failures++));
       }
     }
