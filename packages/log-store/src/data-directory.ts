@@ -3,7 +3,7 @@ import { dirname, resolve } from 'node:path';
 import { FileLogStore } from './file-log-store.js';
 import { LogStoreError, DISK_FULL_CODES, systemCodeOf } from './base/errors.js';
 import { checkFiles, checkDirectory, explainDenial } from './directory/permissions.js';
-import { lockFolder, refuseRemoteHolder } from './directory/directory-lock.js';
+import { lockFolder } from './directory/directory-lock.js';
 import {
   LOCK_SOCKET_NAME,
   HARD_STATE_FILE,
@@ -78,7 +78,6 @@ export async function readServerId(path: string): Promise<FolderIdentity['server
 }
 
 async function lockAndOpen(directory: string, options: DataFolderOptions): Promise<FileLogStore> {
-  await refuseRemoteHolder(directory);
   const lock = await lockFolder(directory);
   try {
     if (lock.weakness !== undefined) options.onUnguarded?.(weakLockWarning(directory, lock.weakness));

@@ -7,7 +7,6 @@ import { FileLogStore } from './file-log-store.js';
 import { type FolderLock, lockFolder } from './directory/directory-lock.js';
 import {
   HARD_STATE_FILE,
-  LOCK_FILE,
   META_FILE,
   RESTORE_FILE,
   RESTORE_DIRECTORY,
@@ -121,8 +120,6 @@ export class RestoreTarget {
    */
   async commit(): Promise<string | undefined> {
     const aside = await swapData(this.#disk, this.folder);
-    // The lock file may be another machine's, and would then refuse the restored server's start.
-    await rm(join(this.folder, LOCK_FILE), { force: true });
     // Sync the parent, because the data directory may be new. A user who cannot read the parent did
     // not create it, so ignore errors.
     await this.#disk.syncFolder(dirname(this.folder)).catch(() => undefined);

@@ -22,7 +22,7 @@ import {
   warningsOf,
 } from './backup/restore/restore-checks.js';
 import { knownEpochOf } from './backup/restore/parse-known-epoch.js';
-import { hasClockGrown, restoreEpoch } from './backup/restore/restore-epoch.js';
+import { hasClockGrown, restoreEpochOver } from './backup/restore/restore-epoch.js';
 import type { RestoreReport, RestoreRequest } from './backup/restore/restore-types.js';
 import type { Source } from './backup/restore/source-state.js';
 import { readZooKeeperSource, type ImportRequest } from './backup/restore/zookeeper-source.js';
@@ -53,10 +53,16 @@ export async function restoreServer(options: OrHostname<RestoreServerOptions>): 
   return restore(resolveOptions(input), { from, until, afterToken, afterEpoch, wait, copy, signal, onProgress });
 }
 
+/** A request from the command line, which may be able to ask the operator. */
+export interface InteractiveRequest extends RestoreRequest {
+  /** Resolves with true only if the operator says that there was no restore since that time. */
+  readonly confirmNoRestoreSince?: ((timeMs: number) => Promise<boolean>) | undefined;
+}
+
 /** A restore from ZooKeeper's files. */
 export function importZooKeeper(
   options: ServerOptions,
-  request: ImportRequest & Omit<RestoreRequest, 'from' | 'until'>,
+  request: ImportRequest & Omit<InteractiveRequest, 'from' | 'until'>,
 ): Promise<RestoreReport> {
   const found = { read: () => readZooKeeperSource(request, options) };
   return restore(options, { ...request, from: request.directories[0]! }, () => Promise.resolve(found), 'imported');
@@ -65,7 +71,7 @@ export function importZooKeeper(
 /** Like {@link restoreServer}, but takes resolved options. */
 export async function restore(
   options: ServerOptions,
-  request: RestoreRequest,
+  request: InteractiveRequest,
   find = findSource,
   verb: 'restored' | 'imported' = 'restored',
 ): Promise<RestoreReport> {
@@ -98,7 +104,7 @@ async function prepare(
   found: FoundSource,
   target: RestoreTarget,
   options: ServerOptions,
-  request: RestoreRequest,
+  request: InteractiveRequest,
 ): Promise<Omit<RestoreReport, 'oldDataFolder'>> {
   const { wait = true, copy = false, signal = new AbortController().signal, onProgress } = request;
   const afterEpoch = knownEpochOf(request);
@@ -124,15 +130,23 @@ async function prepare(
   // for.
   const hasClients = !copy || replacedEpoch > 0;
   const waits = wait && keepsSessions !== true;
-  const safeAtMs = stoppedAtMs + (waits && hasClients ? longestTimeoutMs(source, options) : 0);
-  const knownEpoch = Math.max(source.epochMax, replacedEpoch, afterEpoch ?? 0);
+  const knownEpoch = Math.max(source.epochMax, afterEpoch ?? 0);
   const [sinceMs, nowMs] = [Math.max(timeMs, source.savedAtMs ?? 0), Date.now()];
+  const isSameWeek = hasClockGrown(sinceMs, nowMs);
   // Even this server's own data may have missed a restore on another. Without the wait, a warning
   // is enough: either no old client runs that could hold a greater fencing token, or the import
   // takes over the sessions of an ensemble that served until a moment ago.
-  const isEpochKnown = copy || afterEpoch !== undefined || hasClockGrown(sinceMs, nowMs);
-  if (!isEpochKnown && waits) refuseUnknownEpoch(sinceMs, knownEpoch);
-  const epoch = restoreEpoch(knownEpoch, nowMs);
+  let isEpochKnown = copy || afterEpoch !== undefined || isSameWeek;
+  if (!isEpochKnown && waits) {
+    isEpochKnown = (await request.confirmNoRestoreSince?.(sinceMs)) === true;
+    if (!isEpochKnown) refuseUnknownEpoch(sinceMs, Math.max(knownEpoch, replacedEpoch));
+    // An old server may have run unnoticed while the question was open.
+    await servers.check();
+    stoppedAtMs = performance.now();
+  }
+  const safeAtMs = stoppedAtMs + (waits && hasClients ? longestTimeoutMs(source, options) : 0);
+  // The age of a copy's source says nothing about the cluster that the copy replaces.
+  const epoch = restoreEpochOver(knownEpoch, replacedEpoch, nowMs, isSameWeek && !copy);
   const history = hexOf(randomId(HISTORY_ID_BYTES));
   const parent = copy ? undefined : source.history;
   await target.prepare(bootstrapRestoredData(state, { history, parent, epoch, highestId }, options, keepsSessions));

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { readFile, rm, stat, statfs, writeFile } from 'node:fs/promises';
+import { readFile, readlink, rm, stat, statfs, writeFile } from 'node:fs/promises';
 import { createServer, type Server } from 'node:net';
 import { hostname } from 'node:os';
 import { LogStoreError, DISK_FULL_CODES, systemCodeOf } from '../base/errors.js';
@@ -21,61 +21,104 @@ interface Holder {
   readonly started: string;
   /** The host name of the process's machine or container. A stored file may lack it. */
   readonly host?: string | undefined;
+  /** Who can see the process's socket locks: see `scopesOf`. A stored file may lack it. */
+  readonly scope?: string | undefined;
 }
+
+/** What to do if a process on another machine may hold a directory on a network file system. */
+type OnRemoteHolder = 'refuse' | 'replace' | 'skipLock';
 
 /**
  * Locks a data directory against other users on this machine: in this process, in another process,
- * or in another container. A killed process leaves no stale lock to remove by hand.
+ * or in another container. On a local disk, a killed process leaves no lock to remove by hand.
  *
- * The lock has three parts, and none of them outlasts the process:
+ * The lock has three parts:
  *
  * 1. A system-wide name derived from the directory's device and inode. On Linux it is an abstract
  *    socket, which is exclusive within one network namespace; on Windows it is a named pipe.
  * 2. A socket inside the directory (`acquireLockSocket`), which other containers can see.
  * 3. A file that names the holder, for operators and as a fallback where neither of the others is
  *    available. On a network file system, another machine's file is the only sign that its server
- *    may run, so it stays in place unless `replacesRemote` is set.
+ *    may run, so after a crash there it must be removed by hand.
  */
-export async function lockFolder(directory: string, { replacesRemote = false } = {}): Promise<FolderLock> {
-  const ownsFile = replacesRemote || (await remoteHostOf(directory)) === undefined;
+export async function lockFolder(directory: string, onRemote: OnRemoteHolder = 'refuse'): Promise<FolderLock> {
+  const type = (await statfs(directory).catch(() => undefined))?.type;
+  const isShared = onRemote !== 'replace' && NETWORK_TYPES.has(type ?? 0);
+  const scopes = await scopesOf(directory);
+  // Check first, because `acquireLockSocket` removes the socket of another machine as dead.
+  const refusal = isShared ? refusalOfRemote(directory, await readLockFile(directory), scopes) : undefined;
+  if (refusal !== undefined && onRemote === 'skipLock') return { weakness: undefined, release: async () => {} };
+  if (refusal !== undefined) throw refusal;
   const name = await bindSystemName(directory);
   let socket: LockSocket | undefined;
+  let text: string | undefined;
+  const release = async (): Promise<void> => {
+    // The file may be incomplete, or another's if somebody has deleted this one.
+    const found = await readLockFile(directory);
+    if (found !== undefined && text?.startsWith(found)) await rm(`${directory}/${LOCK_FILE}`, { force: true });
+    await socket?.release();
+    await closed(name);
+  };
   try {
     socket = process.platform === 'win32' ? undefined : await acquireLockSocket(directory);
     if (socket === undefined && process.platform !== 'win32') throw await inUse(directory);
-    if (ownsFile) await writeLockFile(directory, name !== undefined || socket?.missing === undefined);
+    const isOurs = name !== undefined || socket?.missing === undefined;
+    await removeStaleLockFile(directory, isOurs, isShared ? scopes : undefined);
+    const scope = scopes[socket?.missing === undefined ? 0 : 1];
+    const holder: Holder = { pid: process.pid, started: startOf(process.pid), host: hostname(), scope };
+    text = `${JSON.stringify(holder)}\n`;
+    await writeFile(`${directory}/${LOCK_FILE}`, text, { flag: 'wx' }).catch(async (error: unknown) => {
+      if (systemCodeOf(error) === 'EEXIST') {
+        text = undefined;
+        throw await inUse(directory);
+      }
+      // A full disk must not prevent the start where the lock file is only informational.
+      if (isShared || !isOurs || !DISK_FULL_CODES.has(systemCodeOf(error) ?? '')) throw error;
+    });
   } catch (error) {
-    await socket?.release();
-    await closed(name);
+    await release();
     throw error;
   }
-  return {
-    weakness: socket?.missing,
-    release: async () => {
-      if (ownsFile) await rm(`${directory}/${LOCK_FILE}`, { force: true });
-      await socket?.release();
-      await closed(name);
-    },
-  };
+  return { weakness: socket?.missing, release };
 }
 
-/** The `statfs` types of NFS, SMB2 and CIFS on Linux. */
-const NETWORK_TYPES: ReadonlySet<number> = new Set([0x6969, 0xfe534d42, 0xff534d42]);
+/**
+ * The `statfs` types on Linux of NFS, SMB2, CIFS, CephFS, Lustre, GPFS, GFS2 and OCFS2. FUSE, 9p
+ * and virtiofs are left out: Docker Desktop and WSL mount local directories with them, in a virtual
+ * machine that often stops without warning.
+ */
+const NETWORK_TYPES: ReadonlySet<number> = new Set([
+  0x6969, 0xfe534d42, 0xff534d42, 0xc36400, 0xbd00bd0, 0x47504653, 0x1161970, 0x7461636f,
+]);
 
-/** A lock socket of another machine looks dead, so only the lock file tells of its holder. */
-async function remoteHostOf(directory: string): Promise<string | undefined> {
-  const host = (await readHolder(directory))?.host;
-  if (host === undefined || host === hostname()) return undefined;
-  return NETWORK_TYPES.has((await statfs(directory)).type) ? host : undefined;
+/**
+ * Where this process's socket locks are visible. The socket in the directory needs the same boot of
+ * the kernel, and the same device: a second mount of one share may be another. The system-wide name
+ * also needs the same network namespace. A host name proves neither, because a StatefulSet's pod
+ * has the same one on every node. Empty if the system does not tell.
+ */
+async function scopesOf(directory: string): Promise<string[]> {
+  try {
+    const boot = (await readFile('/proc/sys/kernel/random/boot_id', 'utf8')).trim();
+    const scope = `boot ${boot} device ${(await stat(directory)).dev}`;
+    return [scope, `${scope} ${await readlink('/proc/self/ns/net').catch(hostname)}`];
+  } catch {
+    return [];
+  }
 }
 
-/** Call this before `lockFolder`, which removes the socket of a holder on another machine. */
-export async function refuseRemoteHolder(directory: string): Promise<void> {
-  const host = await remoteHostOf(directory);
-  if (host === undefined) return;
-  throw new LogStoreError(
+/** The error for a lock file whose holder would look dead from here even while it runs. */
+function refusalOfRemote(directory: string, text: string | undefined, scopes: string[]): LogStoreError | undefined {
+  if (text === undefined) return undefined;
+  // An incomplete file may be that of a server which is starting at this moment.
+  const holder = parseHolder(text);
+  const { scope, host = hostname() } = holder ?? {};
+  if (holder !== undefined && (scope === undefined ? host === hostname() : scopes.includes(scope))) return undefined;
+  return new LogStoreError(
     'FOLDER_IN_USE',
-    `The data directory ${directory} is on a network file system, and in use on ${host}: stop that server first. If it has crashed, delete ${directory}/${LOCK_FILE}.`,
+    `The data directory ${directory} is on a network file system, and may be in use on ${holder?.host ?? 'another machine'}: stop that server first. ` +
+      'It may run on another machine even if the host name is the same. ' +
+      `If you are sure that it has crashed, or that its machine is off or has restarted, delete ${directory}/${LOCK_FILE}.`,
   );
 }
 
@@ -105,31 +148,27 @@ function closed(server: Server | undefined): Promise<void> {
 }
 
 /**
- * Writes the lock file, which names this process as the holder. It fails if the existing file names
- * a live process and nothing better is known: either no socket lock works here, or the file has no
- * `host`. Its writer may then hold no socket lock, and may have been left running during an
- * upgrade.
+ * Removes the lock file of an earlier holder. It fails if the file names a live process and nothing
+ * better is known: either no socket lock works here, or the file has no `host`. Its writer may then
+ * hold no socket lock, and may have been left running during an upgrade.
  *
  * @param isOurs - True if a socket lock already excludes other processes of this release.
+ * @param scopes - This process's, if the directory is on a network file system.
  */
-async function writeLockFile(directory: string, isOurs: boolean): Promise<void> {
-  const path = `${directory}/${LOCK_FILE}`;
-  const before = await readHolder(directory);
+async function removeStaleLockFile(directory: string, isOurs: boolean, scopes: string[] | undefined): Promise<void> {
+  const text = await readLockFile(directory);
+  // Another machine may create the file at any moment, and the exclusive create must then fail.
+  if (text === undefined && scopes !== undefined) return;
+  const refusal = scopes && refusalOfRemote(directory, text, scopes);
+  if (refusal !== undefined) throw refusal;
+  const before = parseHolder(text);
   const decides = !isOurs || (process.platform !== 'linux' && before?.host === undefined);
   if (decides && before !== undefined && isAlive(before)) throw await inUse(directory);
-  await rm(path, { force: true });
-  const holder: Holder = { pid: process.pid, started: startOf(process.pid), host: hostname() };
-  try {
-    await writeFile(path, `${JSON.stringify(holder)}\n`, { flag: 'wx' });
-  } catch (error) {
-    if (systemCodeOf(error) === 'EEXIST') throw await inUse(directory);
-    // A full disk must not prevent the start, because the lock file is only informational here.
-    if (!isOurs || !DISK_FULL_CODES.has(systemCodeOf(error) ?? '')) throw error;
-  }
+  await rm(`${directory}/${LOCK_FILE}`, { force: true });
 }
 
 async function inUse(directory: string): Promise<LogStoreError> {
-  const holder = await readHolder(directory);
+  const holder = parseHolder(await readLockFile(directory));
   const where = holder?.host === undefined || holder.host === hostname() ? '' : ` on ${holder.host}`;
   const who = holder === undefined ? 'another process' : `process ${holder.pid}${where}`;
   return new LogStoreError(
@@ -138,14 +177,19 @@ async function inUse(directory: string): Promise<LogStoreError> {
   );
 }
 
-async function readHolder(directory: string): Promise<Holder | undefined> {
+function readLockFile(directory: string): Promise<string | undefined> {
+  return readFile(`${directory}/${LOCK_FILE}`, 'utf8').catch(() => undefined);
+}
+
+function parseHolder(text = ''): Holder | undefined {
   try {
-    const holder = JSON.parse(await readFile(`${directory}/${LOCK_FILE}`, 'utf8')) as Partial<Holder> | null;
+    const holder = JSON.parse(text) as Partial<Holder> | null;
     if (typeof holder?.pid !== 'number' || typeof holder.started !== 'string') return undefined;
     return {
       pid: holder.pid,
       started: holder.started,
       host: typeof holder.host === 'string' ? holder.host : undefined,
+      scope: holder.scope,
     };
   } catch {
     // The lock file is missing, or was truncated by a crash, so there is no known holder.

@@ -37,7 +37,7 @@ export class FollowDirectory implements AsyncDisposable {
     if (foreign !== undefined && !(await isFollowFolder(directory))) {
       throw unusable(`${directory} contains other files, such as ${foreign}: use a new or empty directory`);
     }
-    const lock = await lockFolder(directory, { replacesRemote: true }).catch((error: unknown) => {
+    const lock = await lockFolder(directory, 'replace').catch((error: unknown) => {
       const isInUse = error instanceof LogStoreError && error.code === 'FOLDER_IN_USE';
       throw isInUse
         ? unusable(`another process is already writing backups to ${directory}: the file "lock" there identifies it`)

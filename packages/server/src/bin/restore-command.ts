@@ -1,12 +1,13 @@
 import { basename } from 'node:path';
+import { createInterface } from 'node:readline';
 import { Option, type Command } from 'commander';
 import { rewriteCommandHint } from '../base/command-line/rewrite-command-hints.js';
 import { idsOf } from '../options/parse-member-addresses.js';
 import type { ServerOptions } from '../options/resolve-options.js';
-import { importZooKeeper, restore } from '../restore-server.js';
+import { importZooKeeper, restore, type InteractiveRequest } from '../restore-server.js';
 import { STANDARD_INPUT } from '../backup/frames.js';
 import { findSourceVia } from '../backup/restore/remote/fetch-source.js';
-import type { RestoreReport, RestoreRequest } from '../backup/restore/restore-types.js';
+import type { RestoreReport } from '../backup/restore/restore-types.js';
 import { addOptionFlags, loadOptionsAndWarn } from './option-flags.js';
 
 interface Flags {
@@ -21,7 +22,10 @@ interface Flags {
   readonly withoutLog?: boolean;
 }
 
-type Request = Omit<RestoreRequest, 'from'> & { readonly keepSessions: boolean | undefined };
+/** A script may have a terminal at which nobody answers. It must then get the refusal. */
+const ANSWER_TIMEOUT_MS = 120_000;
+
+type Request = Omit<InteractiveRequest, 'from'> & { readonly keepSessions: boolean | undefined };
 
 /**
  * Adds `zkl-server restore`. Progress goes to standard error, and the final report to standard
@@ -87,11 +91,21 @@ function addAction(command: Command, run: (options: ServerOptions, request: Requ
     // safe to interrupt at any point.
     for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => interrupt(command.name()));
     const request = { until, afterToken, afterEpoch, wait, copy, keepSessions, onProgress: console.error };
-    const report = await run(options, request);
+    const report = await run(options, { ...request, confirmNoRestoreSince });
     const nextSteps = nextStepsOf(report, options);
     if (json !== true) console.log(describe(report, nextSteps));
     else console.log(JSON.stringify({ ...report, nextSteps }, withZxidsAsText, 2));
   });
+}
+
+async function confirmNoRestoreSince(timeMs: number): Promise<boolean> {
+  if (!process.stdin.isTTY || !process.stderr.isTTY) return false;
+  const time = new Date(timeMs).toISOString();
+  console.error(`Was this cluster restored or imported after ${time}, on any machine? If unsure, say yes. [yes/no]`);
+  using lines = createInterface({ input: process.stdin });
+  using _ = setTimeout(() => lines.close(), ANSWER_TIMEOUT_MS);
+  for await (const line of lines) return /^no?$/i.test(line.trim());
+  return false;
 }
 
 /** On a terminal, shows one line that it overwrites, and erases it at the end of each file. */

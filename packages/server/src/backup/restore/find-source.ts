@@ -38,7 +38,8 @@ export async function findSource(from: string, options: ServerOptions, until?: U
     const target = await stat(options.dataFolder, { bigint: true }).catch(() => undefined);
     if (target?.dev === found.dev && target.ino === found.ino) return { read };
     refuseUnfinishedRestore(path, names);
-    const lock = await lockFolder(path).catch((error: unknown) => {
+    // A snapshot of a network volume has the lock file of a server that was running.
+    const lock = await lockFolder(path, 'skipLock').catch((error: unknown) => {
       // A directory on a read-only mount cannot be locked. Continue without the lock.
       if (error instanceof LogStoreError) throw error;
     });
