@@ -155,7 +155,8 @@ spec:
             exec:
               command: [sh, -c, 'test "$ZKL_INITIAL_CLUSTER_STATE" = existing || exec zkl kubernetes startup-probe']
             periodSeconds: 2
-            timeoutSeconds: 15
+            # The command waits up to 35 s for admission webhooks.
+            timeoutSeconds: 45
             # A restart would not help a pod that waits for the others.
             failureThreshold: 1000000
           readinessProbe:

@@ -3,7 +3,7 @@
  * that record, so after the loss of all volumes they wait for a restore.
  */
 import { CommandError, EXIT_UNKNOWN } from '../output/explain-error.js';
-import { fetchText, type KubernetesApi } from './kubernetes-api.js';
+import { fetchText, refusalReasonIn, type KubernetesApi } from './kubernetes-api.js';
 
 const CODE = 'STARTUP_PROBE_FAILED';
 
@@ -41,15 +41,15 @@ export async function endBootstrap(api: KubernetesApi, options: EndBootstrapOpti
     new CommandError(
       CODE,
       `cannot create the ConfigMap ${name}: ${cause}`,
-      "The pod's Role needs the verbs create and patch on it, and its NetworkPolicy must allow the Kubernetes API. Or create it yourself, with ZKL_INITIAL_CLUSTER_STATE=existing, and delete the pods.",
+      "The pod's Role needs the verbs create and patch on it, its NetworkPolicy must allow the Kubernetes API, and admission rules must accept it without labels. Or create it yourself, with ZKL_INITIAL_CLUSTER_STATE=existing, and delete the pods.",
       isUnknown ? { effect: 'UNKNOWN: the ConfigMap may have been created', exitCode: EXIT_UNKNOWN } : {},
     );
-  const { status = 0 } = await fetchText(api, path, options.signal, { method: 'PATCH', object }).catch(
+  const { status = 0, body } = await fetchText(api, path, options.signal, { method: 'PATCH', object }).catch(
     (error: Error) => {
       throw failure(error.message, true);
     },
   );
-  if (status !== 200 && status !== 201) throw failure(`HTTP ${status}`, status >= 500);
+  if (status !== 200 && status !== 201) throw failure(`HTTP ${status} ${refusalReasonIn(body)}`.trim(), status >= 500);
   return name;
 }
 

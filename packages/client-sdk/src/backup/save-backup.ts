@@ -12,7 +12,7 @@ import { download } from './download.js';
 export interface SaveBackupOptions extends CallOptions {
   /**
    * Makes the server take a new snapshot first if it has disk space, so that the backup needs no
-   * log entries. Default: false.
+   * log entries. Default: true for a stream, otherwise false.
    */
   readonly fresh?: boolean | undefined;
   /**
@@ -40,7 +40,8 @@ export async function saveBackup(
   checkSetupArguments('saveBackup(client, to, options)', options, arguments[3]);
   checkCallOptions('saveBackup', options, ['fresh', 'keep']);
   const call = { signal: options.signal, timeoutMs: options.timeoutMs };
-  let fresh = flag('fresh', options.fresh, false);
+  // A stream cannot start over, so it must not depend on a log that later writes may purge.
+  let fresh = flag('fresh', options.fresh, typeof to !== 'string');
   const servers = new BackupServers(client);
   const target = await targetOf(to, options);
   let hasWritten = false;

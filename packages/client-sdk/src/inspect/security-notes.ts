@@ -79,6 +79,8 @@ function tlsNotes(servers: readonly Server[]): Finding[] {
   const hasTls = (own: SecurityStatus | undefined): boolean => own !== undefined && own.tlsMode !== 'off';
   if (!servers.some(({ security }) => hasTls(security))) return [];
   const notes = about(servers, 'warn', 'no TLS', (own) => !hasTls(own));
+  const refusedText = 'peers will refuse the certificate on new connections: see certificate_invalid in the log';
+  notes.push(...about(servers, 'bad', refusedText, (own) => own?.certificateRefused, 'ZklCertificateEnds'));
   for (const { serverId, security } of servers) {
     if (security?.tlsMode !== 'optional') continue;
     const { clearTextClients: count, clearTextFrom } = security;

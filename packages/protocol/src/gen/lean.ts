@@ -229,6 +229,7 @@ const registry = /*@__PURE__*/ describeOutline({
       reloadsFailed: [7,9,"repeated"],
       certificateExpiresAtMs: 1,
       aclsUnprotected: 8,
+      certificateRefused: 8,
     },
     Member: {
       serverId: 13,

@@ -73,6 +73,7 @@ export class LocalServer implements ServerBackend {
       tls: () => ({
         mode: options.tls.mode,
         ...(this.#tls?.expiry ?? { expiresAtMs: undefined, authorityExpiresAtMs: undefined }),
+        isRefusedByPeers: this.#tls?.isRefusedByPeers === true,
         clearText: this.#port?.clearText() ?? { clients: 0, from: [], total: 0 },
       }),
       ownAddress: () => this.address,

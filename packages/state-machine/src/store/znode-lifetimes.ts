@@ -48,6 +48,10 @@ export class ZnodeLifetimes {
     this.#empty = new EmptyContainers(this.table);
   }
 
+  get ephemeralsAndContainers(): number {
+    return this.table.rows.count - this.#ttl.count;
+  }
+
   /**
    * Makes a znode ephemeral, a container or a TTL znode. Its row and path hash must be complete.
    * `a` and `b` are the id of the owning session, which must be open, or the two words of the TTL.

@@ -13,6 +13,8 @@ import { CREDENTIAL_KEYS, newAuthority, renewIfDue } from './issue-credentials.j
 import { NotAdmitted, RequestFailed, SecretsApi, toBase64, type SecretData, type StoredObject } from './secrets-api.js';
 
 const ATTEMPTS_MAX = 10;
+/** The last attempt must end before the Job's deadline, at which Kubernetes deletes its log. */
+const RETRY_MS_MAX = 100_000;
 const PAUSE_MS = 1_000;
 const CREATED_BY = 'app.kubernetes.io/created-by';
 const DNS_NAME = /^(?=.{1,200}$)[a-z\d][a-z\d-]{0,62}(?:\.[a-z\d][a-z\d-]{0,62})*$/;
@@ -50,13 +52,15 @@ export async function reconcileSecrets(kubernetes: KubernetesApi, options: Secre
   const service = `${name}.${kubernetes.namespace}.svc`;
   const hosts = [`*.${service}`, `${service}.${clusterDomain}`, 'localhost'];
   const api = new SecretsApi(kubernetes, signal);
+  const retryUntilMs = performance.now() + RETRY_MS_MAX;
   for (let attempts = 1; ; attempts++) {
     try {
       const warnings = await (policy === undefined ? renew(api, options, hosts) : apply(api, options, hosts, policy));
       return { written: api.written, warnings };
     } catch (error) {
       // Denials are retried too, because a Role that was just created takes a moment to apply.
-      if (!(error instanceof RequestFailed) || attempts === ATTEMPTS_MAX) throw withEffect(error, api);
+      const isLast = attempts === ATTEMPTS_MAX || performance.now() > retryUntilMs;
+      if (!(error instanceof RequestFailed) || isLast) throw withEffect(error, api);
     }
     await delay(pauseMs, undefined, { signal });
   }

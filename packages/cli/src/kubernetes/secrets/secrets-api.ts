@@ -3,7 +3,7 @@
  * reason of an admission rule.
  */
 import type { z } from 'zod';
-import { fetchText, type KubernetesApi } from '../kubernetes-api.js';
+import { fetchText, refusalReasonIn, type KubernetesApi } from '../kubernetes-api.js';
 import type * as Schemas from './api-response-schemas.js';
 
 /** A Secret or a ConfigMap. It keeps unknown fields, because an update replaces all fields. */
@@ -22,20 +22,16 @@ export class RequestFailed extends Error {
 /** An admission webhook or policy has refused a write. */
 export class NotAdmitted extends RequestFailed {}
 
-const ADMISSION = /admission webhook "|failed calling webhook "|ValidatingAdmissionPolicy '/;
+const ADMISSION = /admission webhook "|failed calling webhook "|ValidatingAdmissionPolicy '|exceeded quota: /;
 /** A rule may quote the Secret. This matches its PEM, its tokens, and their base64. */
 const POSSIBLE_SECRET = /-----BEGIN.*|[\w+/=-]{32,}/gs;
 const REASON_LENGTH_MAX = 1_000;
 
 /** The message of an admission rule in the body of a refusal, if there is one. */
 function admissionReasonIn(body: string): string | undefined {
-  try {
-    const { message } = JSON.parse(body) as { message: string };
-    if (!ADMISSION.test(message)) return undefined;
-    return message.replaceAll(POSSIBLE_SECRET, '[hidden]').replaceAll(/\s+/g, ' ').slice(0, REASON_LENGTH_MAX);
-  } catch {
-    return undefined;
-  }
+  const message = refusalReasonIn(body);
+  if (!ADMISSION.test(message)) return undefined;
+  return message.replaceAll(POSSIBLE_SECRET, '[hidden]').replaceAll(/\s+/g, ' ').slice(0, REASON_LENGTH_MAX);
 }
 
 /** All methods throw {@link RequestFailed}. */

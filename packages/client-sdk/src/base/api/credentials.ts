@@ -71,4 +71,6 @@ export interface SecurityStatus extends Pick<Identity, 'policyDigest' | 'policyE
   readonly reloadsFailed: readonly string[];
   /** When the server's certificate chain expires, in milliseconds since 1970; 0 if it has none. */
   readonly certificateExpiresAtMs: number;
+  /** True if the server's own test shows that peers will refuse its certificate. */
+  readonly certificateRefused?: boolean;
 }

@@ -120,6 +120,7 @@ export function statusToProto(status: ServerStatus): StatusResponse {
       aclsUnprotected: status.aclsUnprotected,
       reloadsFailed: [...status.reloadsFailed],
       certificateExpiresAtMs: status.tls.expiresAtMs ?? 0,
+      certificateRefused: status.tls.isRefusedByPeers === true,
       tlsMode: status.tls.mode,
       clearTextClients: status.tls.clearText.clients,
       clearTextFrom: [...status.tls.clearText.from],

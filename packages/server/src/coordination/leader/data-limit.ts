@@ -16,7 +16,7 @@ import {
 
 /** The server state that `DataLimit` reads to decide whether a write fits in memory. */
 export interface DataLimitDependencies {
-  readonly state: GrowthState & Pick<ZnodeStateMachine, 'dataBytes' | 'isAnswered' | 'session'>;
+  readonly state: GrowthState & Pick<ZnodeStateMachine, 'dataBytes' | 'isAnswered' | 'lockZnodeCount' | 'session'>;
   /** Total size of the writes that have been proposed but not yet applied. */
   readonly pendingBytes: () => number;
   /** This server's own limit on the data size, in bytes. */
@@ -89,6 +89,8 @@ export class DataLimit {
     paths: NO_PATHS,
     listedBytes: 0,
   };
+  /** The limit at the last check, and the least size of the data under that limit. */
+  readonly #least = { max: 0, dataBytes: 0 };
   #refusing = false;
   #isAboveOwn = false;
 
@@ -130,6 +132,8 @@ export class DataLimit {
     const { dataBytes } = state;
     const { length } = operation;
     const last = this.#last;
+    this.#least.dataBytes = this.#least.max === max ? Math.min(this.#least.dataBytes, dataBytes) : dataBytes;
+    this.#least.max = max;
     const allPending = pendingBytes() + this.#pendingOverhead;
     const isSettled = allPending === 0 || allPending === this.#inertBytes;
     const pending = isDrained || isSettled ? 0 : allPending;
@@ -161,7 +165,7 @@ export class DataLimit {
     // Containers can outlive those, so they alone get only half of the reserve.
     const alone = pending === 0 ? growth : growthOf(command, state).bytes;
     const znodes = alone <= LOCK_BYTES_MAX ? lockZnodesOf(command, state) : undefined;
-    let reserve = znodes === undefined ? 0 : reserveOf(max) / (znodes === 'ephemeral' ? 1 : 2);
+    let reserve = znodes === undefined ? 0 : this.#reserveFor(alone, znodes === 'ephemeral' ? 1 : 0.5);
     if (growth === alone && heldBytes + growth <= max + reserve) {
       if (session === undefined || this.#shares.take(operation, session, max / 100 / growth)) return 'fits';
       reserve = 0;
@@ -171,6 +175,19 @@ export class DataLimit {
     if (alone <= 0 || dataBytes + alone <= max + reserve) return 'unsure';
     this.#logTransition(true, dataBytes, max);
     return 'full';
+  }
+
+  /**
+   * How far above the limit a lock may take the data. If the limit has fallen below the data, the
+   * reserve begins at their size. A server that restarts cannot tell that from a flood of locks, and
+   * would add a reserve each time. So it does that only while the existing locks, taken to be of this
+   * one's size, fit into the reserve or half of the excess, and into the limit.
+   */
+  #reserveFor(lockBytes: number, share: number): number {
+    const { max, dataBytes } = this.#least;
+    const [reserve, excess] = [share * reserveOf(max), Math.max(0, dataBytes - max)];
+    const allLocksBytes = this.#dependencies.state.lockZnodeCount * lockBytes;
+    return allLocksBytes < Math.min(max, Math.max(reserve, excess / 2)) ? reserve + excess : reserve;
   }
 
   /** Counts the write that `check` has just accepted, until it has its outcome. */

@@ -13,6 +13,8 @@ export interface TlsProblem {
   readonly failsCheck: boolean;
   /** Whether the server refuses to start, or to reload the files. Otherwise it logs the message. */
   readonly isRefused: boolean;
+  /** Whether peers will refuse the certificate for another reason than its dates. */
+  readonly isRefusedByPeers?: boolean;
 }
 
 const NO_ROOT =
@@ -90,7 +92,7 @@ function handshakeProblem(
   const hasName = !isWildcard(ownAddress.host);
   // These problems do not depend on which CAs a peer trusts.
   const certain = failure ?? noRoot ?? noUse ?? noClientUse ?? (hasName ? wrongName : undefined);
-  const likely = certain ?? whyRejected(outcome);
+  const likely = certain ?? whyRejected(outcome, material);
   const reason = likely ?? wrongName;
   if (reason === undefined) return undefined;
   const failsCheck = tls.peers === 'required' && likely !== undefined && (hasName || !isSingle);
@@ -98,6 +100,7 @@ function handshakeProblem(
   return {
     message: `new TLS connections with peers will fail: ${reason}${choice}`,
     failsCheck,
+    isRefusedByPeers: failsCheck && material.chain.every(isValidNow),
     // The options of a single server do not show whether others have joined, so it must start.
     isRefused: failsCheck && certain !== undefined && !isSingle,
   };
@@ -112,8 +115,15 @@ function whyNoRoot({ trusted, pems }: TlsMaterial, isClockSet: boolean): string 
   return isClockSet && !roots.some(isValidNow) ? 'no root CA in tls.caFile is valid now' : undefined;
 }
 
-function whyRejected({ distrust, refusal }: HandshakeOutcome): string | undefined {
+function whyRejected({ distrust, refusal }: HandshakeOutcome, { trusted, presented }: TlsMaterial): string | undefined {
   if (distrust === undefined) return refusal;
+  // Without key identifiers, OpenSSL tries only one CA of the issuer's name.
+  const isAmbiguous = presented.some((link) => {
+    const named = trusted.filter(({ subject }) => subject === link.issuer);
+    return named.length > 1 && named.some(({ publicKey }) => link.verify(publicKey));
+  });
+  if (isAmbiguous && distrust === 'CERT_SIGNATURE_FAILURE')
+    return 'two CAs in tls.caFile have the same name: give the new CA another name, or issue certificates with an authority key identifier';
   return /^UNABLE_TO_|SELF_SIGNED|SIGNATURE/.test(distrust)
     ? `its certificate is not signed by any CA in tls.caFile, or a CA of its chain is missing (${distrust}): if an intermediate CA issued it, append that CA to tls.certFile`
     : `its certificate chain is not accepted (${distrust})`;

@@ -39,6 +39,8 @@ export class ServerTls {
   readonly #clientIssuers = new Set<string>();
   readonly #logged = new Set<string>();
   #loggedSinceMs = 0;
+  /** Whether peers will refuse the certificate that is in use. */
+  isRefusedByPeers = false;
 
   /**
    * @throws {@link ServerError} `CONFIGURATION` if the certificate, key or CA file is unreadable or
@@ -126,6 +128,7 @@ export class ServerTls {
     const problems = await findTlsProblems(material, this.#options, before);
     const refused = problems.find(({ isRefused }) => isRefused);
     if (refused !== undefined) throw new ServerError('CONFIGURATION', refused.message);
+    this.isRefusedByPeers = problems.some(({ isRefusedByPeers }) => isRefusedByPeers);
     for (const { message } of problems) this.#logger.error({ event: 'certificate_invalid' }, message);
   }
 

@@ -19,5 +19,6 @@ export interface TlsStatus {
    */
   readonly expiresAtMs: number | undefined;
   readonly authorityExpiresAtMs: number | undefined;
+  readonly isRefusedByPeers?: boolean;
   readonly clearText: ClearText;
 }
