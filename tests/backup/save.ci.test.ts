@@ -87,13 +87,13 @@ describe('saving a backup', () => {
     };
     const { zxid } = await client.set('/bulk-0', 'before');
     const stream = stallingStream(replaceAll);
-    await saveBackup(client, stream, { fresh: true });
+    await saveBackup(client, stream);
     await stream.saveAs(file);
     expect(await textIn(file, '/bulk-0', { zxid: zxidOf(zxid) })).toBe('before');
 
     await saveBackup(client, file, { fresh: true });
     await client.set('/bulk-0', 'only in the log');
-    await expect(saveBackup(client, stallingStream(replaceAll))).rejects.toThrow('the log was purged');
+    await expect(saveBackup(client, stallingStream(replaceAll), { fresh: false })).rejects.toThrow('the log was purged');
   });
 
   it('a backup makes the server take a new snapshot if the start of its existing one is damaged', async () => {

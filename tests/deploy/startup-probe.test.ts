@@ -1,10 +1,11 @@
 /** Tests the pods' startup probe, with the Role of the manifests. */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import { endBootstrap } from '../../packages/cli/src/kubernetes/record-bootstrap-done.js';
-import { apiOfPod } from '../../packages/cli/src/kubernetes/kubernetes-api.js';
+import { apiOfPod, WRITE_SILENCE_MAX_MS } from '../../packages/cli/src/kubernetes/kubernetes-api.js';
 import { Cleanup } from '../support/cleanup.js';
 import { startApiStandIn, type ApiStandIn } from './api-stand-in.js';
 import { find, parseManifests, type Manifest } from './manifests.js';
@@ -56,6 +57,26 @@ it('fails unless the ConfigMap certainly exists', async () => {
   });
   standIn.fault = [503, '{}'];
   await expect(probe()).rejects.toHaveProperty('effect', expect.stringContaining('UNKNOWN'));
+});
+
+it('passes on the reason of a refusal', async () => {
+  const message = 'configmaps "zkl-begun" is forbidden: exceeded quota: objects';
+  standIn.fault = [403, JSON.stringify({ kind: 'Status', message })];
+  await expect(probe()).rejects.toThrow(`HTTP 403 ${message}`);
+});
+
+it('outwaits the slowest admission webhook, within the timeout of the manifests', async () => {
+  const timeoutsMs: unknown[] = [];
+  const onRequest = (message: unknown): void =>
+    void timeoutsMs.push((message as { request: { timeout?: number } }).request.timeout);
+  subscribe('http.client.request.start', onRequest);
+  await probe().finally(() => unsubscribe('http.client.request.start', onRequest));
+  expect(timeoutsMs).toEqual([WRITE_SILENCE_MAX_MS]);
+  expect(WRITE_SILENCE_MAX_MS).toBeGreaterThan(30_000);
+  for (const file of ['deploy/kubernetes/cluster/servers.yaml', 'deploy/helm/zkl/templates/servers.yaml']) {
+    const [, seconds] = /startupProbe:.*?timeoutSeconds: (\d+)/s.exec(readSource(file))!;
+    expect(Number(seconds) * 1_000).toBeGreaterThanOrEqual(WRITE_SILENCE_MAX_MS + 10_000);
+  }
 });
 
 it('needs neither the API nor `zkl` in a pod that cannot bootstrap', { tags: ['linux'] }, async () => {

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { TLSSocket } from 'node:tls';
@@ -148,6 +148,9 @@ describe('TLS between servers', () => {
     }
     expect(cluster.log.messages('certificate_invalid')).toEqual([expect.stringContaining('not signed by any CA')]);
     expect(cluster.log.messages('reload_failed')).toEqual([expect.stringContaining('and not 127.0.0.1')]);
+    const caFiles = await fileWith(`${await readFile(caFile, 'utf8')}${await readFile(other.caFile, 'utf8')}`);
+    await using client = createClient({ endpoints: [cluster.members[1]!], discover: false, tls: { caFile: caFiles } });
+    expect((await client.cluster.status()).security).toMatchObject({ certificateRefused: true });
   });
 
   it('a snapshot is transferred over a peer connection with TLS', async () => {

@@ -30,6 +30,8 @@ name: ''
 clusterId: ''
 # Ten times `memory`: see "How large the disk must be" in docs/operating/run.md.
 storage: 10Gi
+# Use block volumes. On NFS, SMB or CephFS, a pod whose node was lost does not start until you delete
+# its lock file.
 storageClass: ''
 
 # The policy, without the callers ops and backup. A service account is a caller with the subject

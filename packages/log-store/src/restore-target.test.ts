@@ -86,25 +86,20 @@ it.each([{ notes: { history: 'two\nlines' } }, { hardState: { acceptedEpoch: -1,
   },
 );
 
-it("leaves another machine's lock file on NFS in place until it commits", async () => {
+it("refuses a directory on NFS that has another machine's lock file", async () => {
   await restore(3);
   const holder = JSON.stringify({ pid: 2 ** 30, started: '1', host: 'db2' });
   await writeFile(join(directory, 'lock'), holder);
   replace(fsp, 'statfs', () => Promise.resolve({ type: 0x6969 }));
   // The source of a restore is locked like this.
-  await (await lockFolder(directory)).release();
-  await expect(RestoreTarget.open(directory, { ...SELF, serverId: 2 })).rejects.toThrow('server');
-  await withTarget(async (target) => {
-    await target.prepare(dataOf(4));
-    expect(await readFile(join(directory, 'lock'), 'utf8')).toBe(holder);
-  });
+  await (await lockFolder(directory, 'skipLock')).release();
+  await expect(restore(4)).rejects.toThrow('in use on db2');
   await expect(openDataFolder(directory, SELF)).rejects.toThrow('in use on db2');
-  await restore(4);
-  await (await openDataFolder(directory, SELF)).close();
+  expect(await readFile(join(directory, 'lock'), 'utf8')).toBe(holder);
 
-  await writeFile(join(directory, 'lock'), holder);
-  await (await lockFolder(directory, { replacesRemote: true })).release();
+  await (await lockFolder(directory, 'replace')).release();
   expect(existsSync(join(directory, 'lock'))).toBe(false);
+  await restore(4);
 });
 
 it('rolls back an interrupted restore before it checks the owner', async () => {

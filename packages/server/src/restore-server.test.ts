@@ -6,7 +6,8 @@ import { lockFolder, readStoppedFolder } from '@zkl/log-store';
 import { ZnodeStateMachine } from '@zkl/state-machine';
 import { LEVEL_OF_MEMBERS, type Command } from '@zkl/wire';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { restoreServer, type RestoreServerOptions } from './restore-server.js';
+import { resolveOptions } from './options/resolve-options.js';
+import { restore as restoreResolved, restoreServer, type RestoreServerOptions } from './restore-server.js';
 import { directoryOfTest, TestLog, uuidOf, writeBackup } from './testing/test-backups.js';
 import { startOldServer, stopOldServers, STOPPED, WITH_DATA } from './testing/test-old-server.js';
 
@@ -77,6 +78,22 @@ it('starts above `afterEpoch`, and above the epoch of the data that it replaces'
   expect(steps.at(-1)).toContain('--until');
 });
 
+it('raises the epoch on a new machine after several restores on another, also seconds apart', async () => {
+  const epochs = [(await restore()).epoch, (await restore()).epoch];
+  vi.setSystemTime(WEDNESDAY_MS + 600_000);
+  epochs.push((await restore()).epoch);
+  vi.setSystemTime(WEDNESDAY_MS + 1_200_000);
+  epochs.push((await restore({ dataFolder: `${dataFolder}-new` })).epoch);
+  expect(epochs.map((epoch) => epoch - epochs[0]!)).toEqual([0, 10, 60, 120]);
+});
+
+it.each(['a copy', 'an old source', 'afterEpoch'])('skips a range past an earlier restore with %s', async (reason) => {
+  const { epoch } = await restore();
+  if (reason === 'an old source') vi.setSystemTime(WEDNESDAY_MS + 7 * 86_400_000 + 600_000);
+  const next = await restore({ copy: reason === 'a copy', afterEpoch: reason === 'afterEpoch' ? epoch : 0 });
+  expect(next.epoch).toBeGreaterThan(epoch + 65_536);
+});
+
 describe('if the clock cannot put it after a restore that it does not see', () => {
   it('is refused before it writes, and names the time of the source and the highest known epoch', async () => {
     const { epoch } = await restore();
@@ -91,6 +108,24 @@ describe('if the clock cannot put it after a restore that it does not see', () =
   it.each([{ afterEpoch: 0 }, { afterToken: '0x100000001' }])('continues with %o', async (more) => {
     vi.setSystemTime(THURSDAY_MS);
     await expect(restore({ wait: true, ...more })).rejects.toThrow('would wait');
+  });
+
+  it('asks the operator, and begins the wait only after the answer', async () => {
+    vi.useRealTimers().useFakeTimers({ toFake: ['Date', 'performance'], now: THURSDAY_MS });
+    const onProgress = (step: string): void => {
+      if (step.startsWith('Waiting')) throw new Error(step);
+    };
+    const answer = (isConfirmed: boolean) =>
+      restoreResolved(resolveOptions({ dataFolder, port: 0, limits: { logSegmentBytes: 1 << 20 } }), {
+        from,
+        onProgress,
+        confirmNoRestoreSince: (timeMs) => {
+          vi.advanceTimersByTime(100_000);
+          return Promise.resolve(isConfirmed && timeMs === WEDNESDAY_MS);
+        },
+      });
+    await expect(answer(false)).rejects.toThrow('fencing tokens could repeat');
+    await expect(answer(true)).rejects.toThrow('Waiting 120 s');
   });
 
   it('makes a copy without a warning, and only warns if it does not wait', async () => {

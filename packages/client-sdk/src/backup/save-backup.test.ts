@@ -112,7 +112,7 @@ describe('saveBackup', () => {
   it('frees the server if the destination fails', async () => {
     const stream = new Writable({ write: (_page, _, done) => done(new Error('broken pipe')) });
     await expect(saveBackup(client, stream)).rejects.toThrow('broken pipe');
-    expect(requests).toEqual(['2 begin', '2 page', '2 cancel']);
+    expect(requests).toEqual(['2 fresh', '2 page', '2 cancel']);
   });
 
   it('tries no other server if the disk is full', async () => {

@@ -25,6 +25,11 @@ it('says nothing of a cluster on loopback without TLS and policy', () => {
   expect(notes({ clearTextClients: 3 }, undefined)).toBe('');
 });
 
+it('names a server whose certificate its peers will refuse', () => {
+  const tls = { tlsMode: 'required' };
+  expect(notes(tls, { ...tls, certificateRefused: true })).toMatch(/^server 2: peers will refuse[^\n]*$/);
+});
+
 it('names the servers that are more open than they seem', () => {
   expect(notes({ openToEverybody: true }, {}, { openToEverybody: true })).toMatch(/^servers 1, 3: open to everybody/);
   expect(notes(ENFORCED, { ...ENFORCED, aclsUnprotected: true })).toMatch(/^server 2: anyone can bypass some [^\n]*$/);

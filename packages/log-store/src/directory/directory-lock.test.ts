@@ -1,7 +1,7 @@
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync } from 'node:fs';
-import { mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
+import fsp, { mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { Server, type ListenOptions } from 'node:net';
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -233,5 +233,66 @@ describe('locking', { tags: 'linux' }, () => {
     refuseSockets();
     failOnce('writeFile', directory, 'ENOSPC');
     expect(await tryLock()).toBe('ENOSPC');
+  });
+});
+
+describe('on a network file system', { tags: 'linux' }, () => {
+  const path = (): string => join(directory, 'lock');
+  beforeEach(() => replace(fsp, 'statfs', () => Promise.resolve({ type: 0x6969 })));
+
+  /** The lock file that this process would leave behind in a crash. */
+  async function ownFile(): Promise<string> {
+    const lock = await lockFolder(directory);
+    return readFile(path(), 'utf8').finally(() => lock.release());
+  }
+
+  it.each<[string, RegExp, string, string]>([
+    ['this host name on another machine, or before a reboot', /boot [\w-]+/, 'boot other', 'FOLDER_IN_USE'],
+    ['another mount of the share', /device \d+/, 'device 0', 'FOLDER_IN_USE'],
+    ['a server that is still writing it', /"started.*/s, '', 'FOLDER_IN_USE'],
+    ['a server that has just created it', /.*/s, '', 'FOLDER_IN_USE'],
+    ['a dead container on this machine', /"host":"[^"]*"/, '"host":"other"', 'locked'],
+    ['release 0.14 with this host name', /,"scope":"[^"]*"/, '', 'locked'],
+  ])('judges the lock file of %s', async (_, part, replacement, outcome) => {
+    const text = (await ownFile()).replace(part, replacement);
+    await writeFile(path(), text);
+    await writeFile(join(directory, 'lock-0123456789ab'), '');
+    expect(await tryLock()).toBe(outcome);
+    expect(readdirSync(directory).sort()).toEqual(outcome === 'locked' ? [] : ['lock', 'lock-0123456789ab']);
+  });
+
+  it('without sockets, replaces only the file of its own network namespace', async () => {
+    refuseSockets();
+    const text = await ownFile();
+    await writeFile(path(), text);
+    expect(await tryLock()).toBe('locked');
+    await writeFile(path(), text.replace(/net:\[\d+]/, 'net:[1]'));
+    expect(await tryLock()).toBe('FOLDER_IN_USE');
+  });
+
+  it.each([1, 2])('yields to a machine that creates the file after read %i of it', async (reads) => {
+    const other = (await ownFile()).replace(/boot [\w-]+/, 'boot other');
+    const read = fsp.readFile;
+    replace(fsp, 'readFile', (file: string) =>
+      read(file, 'utf8').finally(async () => {
+        if (file === path() && --reads === 0) await writeFile(file, other);
+      }),
+    );
+    expect(await tryLock()).toBe('FOLDER_IN_USE');
+    expect(await readFile(path(), 'utf8')).toBe(other);
+  });
+
+  it('does not start on a full disk, and removes its empty file', async () => {
+    const write = fsp.writeFile;
+    replace(fsp, 'writeFile', (file: string) => write(file, '').then(() => Promise.reject(systemError('ENOSPC'))));
+    expect(await tryLock()).toBe('ENOSPC');
+    expect(readdirSync(directory)).toEqual([]);
+  });
+
+  it('leaves a file that is no longer its own', async () => {
+    const lock = await lockFolder(directory);
+    await writeFile(path(), JSON.stringify({ pid: 1, started: '1', host: 'db2' }));
+    await lock.release();
+    expect(readdirSync(directory)).toEqual(['lock']);
   });
 });

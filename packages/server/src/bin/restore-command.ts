@@ -1,5 +1,4 @@
 import { basename } from 'node:path';
-import { createInterface } from 'node:readline';
 import { Option, type Command } from 'commander';
 import { rewriteCommandHint } from '../base/command-line/rewrite-command-hints.js';
 import { idsOf } from '../options/parse-member-addresses.js';
@@ -8,6 +7,7 @@ import { importZooKeeper, restore, type InteractiveRequest } from '../restore-se
 import { STANDARD_INPUT } from '../backup/frames.js';
 import { findSourceVia } from '../backup/restore/remote/fetch-source.js';
 import type { RestoreReport } from '../backup/restore/restore-types.js';
+import { confirmNoRestoreSince } from './confirm-no-restore.js';
 import { addOptionFlags, loadOptionsAndWarn } from './option-flags.js';
 
 interface Flags {
@@ -21,9 +21,6 @@ interface Flags {
   readonly keepSessions?: boolean;
   readonly withoutLog?: boolean;
 }
-
-/** A script may have a terminal at which nobody answers. It must then get the refusal. */
-const ANSWER_TIMEOUT_MS = 120_000;
 
 type Request = Omit<InteractiveRequest, 'from'> & { readonly keepSessions: boolean | undefined };
 
@@ -96,16 +93,6 @@ function addAction(command: Command, run: (options: ServerOptions, request: Requ
     if (json !== true) console.log(describe(report, nextSteps));
     else console.log(JSON.stringify({ ...report, nextSteps }, withZxidsAsText, 2));
   });
-}
-
-async function confirmNoRestoreSince(timeMs: number): Promise<boolean> {
-  if (!process.stdin.isTTY || !process.stderr.isTTY) return false;
-  const time = new Date(timeMs).toISOString();
-  console.error(`Was this cluster restored or imported after ${time}, on any machine? If unsure, say yes. [yes/no]`);
-  using lines = createInterface({ input: process.stdin });
-  using _ = setTimeout(() => lines.close(), ANSWER_TIMEOUT_MS);
-  for await (const line of lines) return /^no?$/i.test(line.trim());
-  return false;
 }
 
 /** On a terminal, shows one line that it overwrites, and erases it at the end of each file. */

@@ -4,10 +4,7 @@ const MS_PER_EPOCH = 10_000;
 /** One week. It is below `RESTORE_EPOCHS`, so restores from the same data stay in one range. */
 const CLOCK_EPOCHS = 60_480;
 const CLOCK_ERROR_MS_MAX = 60_000;
-/**
- * The least distance from a replaced directory, for elections that it has missed. The clock makes
- * that up during the default wait of a restore.
- */
+/** Covers the elections that a replaced directory has missed, if the clock is not above it. */
 const MARGIN_EPOCHS = 10;
 /** Restores that are seconds apart get ahead of the clock. Further ahead, the clock is no bound. */
 const AHEAD_EPOCHS_MAX = 60;
@@ -44,7 +41,7 @@ export function restoreEpochOver(
   const epoch = restoreEpoch(knownEpoch, nowMs);
   const rangeStart = epoch - (epoch % RESTORE_EPOCHS);
   if (isSameWeek && replacedEpoch >= rangeStart && replacedEpoch <= epoch + AHEAD_EPOCHS_MAX)
-    return Math.max(epoch, replacedEpoch + MARGIN_EPOCHS);
+    return epoch > replacedEpoch ? epoch : replacedEpoch + MARGIN_EPOCHS;
   return restoreEpoch(Math.max(knownEpoch, replacedEpoch), nowMs);
 }
 

@@ -187,3 +187,56 @@ describe('the bound of all data', () => {
     expect(told.slice(2)).toEqual(['data_above_bound']);
   });
 });
+
+describe('a limit that has fallen below the data', () => {
+  const MAX = 100_000;
+
+  function overLimit(dataBytes: number, mode: 'ephemeral' | 'container') {
+    const { tree, create } = setUp();
+    const [opened] = tree.apply({ kind: 'sessionOpen', timeoutMs: 1_000, secretHash: new Uint8Array(32) });
+    tree.apply(create('/data', dataBytes - 1_000));
+    const { state } = tree;
+    const start = (): DataLimit =>
+      new DataLimit({ state, pendingBytes: () => 0, ownMax: () => MAX, isVoter: () => true, logger: silentLogger });
+    /** Takes locks until one is refused. Without a session in the check, no share stops that. */
+    const flood = (limit: DataLimit): number => {
+      for (let taken = 0; taken < 5_000; taken++) {
+        const lock = { kind: 'create', path: `/${10_000 + state.znodeCount}`, data: null, mode } as const;
+        if (limit.check(encodeCommand(lock)) !== 'fits') return taken;
+        tree.applyBytes(1_000, encodeCommand(lock, { session: opened!.zxid }));
+      }
+      throw new Error('the flood was not stopped');
+    };
+    return { tree, create, start, flood };
+  }
+
+  describe.each(['ephemeral', 'container'] as const)('with znodes of mode %s', (mode) => {
+    it.each([1, 1.06, 1.1, 2.5, 9])('leaves locks one reserve at %f times the limit, and no other write', (factor) => {
+      const { tree, create, start, flood } = overLimit(factor * MAX, mode);
+      const [limit, before] = [start(), Math.max(MAX, tree.state.dataBytes)];
+      expect(limit.check(encodeCommand(create('/other', 2_000)))).toBe('full');
+      expect(flood(limit)).toBeGreaterThan(25);
+      expect(tree.state.dataBytes - before).toBeLessThanOrEqual(MAX / 10);
+    });
+
+    it.each([
+      [1, 0.11],
+      [2, 1],
+      [9, 1],
+    ])('at %f times the limit, lets a flood add at most %f times it over many restarts', (factor, most) => {
+      const { tree, start, flood } = overLimit(factor * MAX, mode);
+      for (let restarts = 0; restarts < 20; restarts++) flood(start());
+      expect(tree.state.dataBytes).toBeLessThanOrEqual((factor + most) * MAX);
+    });
+  });
+
+  it('does not give the space of deleted data to locks', () => {
+    const { tree, create, start, flood } = overLimit(3 * MAX, 'ephemeral');
+    const limit = start();
+    limit.check(encodeCommand(create('/other', 0)));
+    tree.delete('/data');
+    tree.apply(create('/data', 2 * MAX));
+    flood(limit);
+    expect(tree.state.dataBytes).toBeLessThan(2.11 * MAX);
+  });
+});

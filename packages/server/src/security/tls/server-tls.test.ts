@@ -257,3 +257,21 @@ it('several servers need a caFile, and a single one with a peer secret is warned
   expect(await check()).toEqual([expect.stringContaining('without tls.caFile')]);
   await start();
 });
+
+it('blames two CAs of one name only if one of them has signed the certificate', async () => {
+  const [namesake, third] = [await issue('root', 900), await issue('root', 900)];
+  await expect(setUp([GOOD[0], [namesake, root]]).check()).rejects.toThrow('have the same name');
+  await expect(setUp([GOOD[0], [namesake, third]]).check()).rejects.toThrow('not signed by any CA');
+});
+
+it('knows whether peers will refuse the certificate that is in use', async () => {
+  const { start, reload } = setUp(GOOD);
+  const server = await start();
+  const states = [server.isRefusedByPeers];
+  const refusedReload: Files = [[own], [issuing]];
+  for (const files of [refusedReload, [GOOD[0], [foreign]] as const, refusedReload, GOOD]) {
+    await reload(files);
+    states.push(server.isRefusedByPeers);
+  }
+  expect(states).toEqual([false, false, true, true, false]);
+});
