@@ -93,7 +93,9 @@ describe('saving a backup', () => {
 
     await saveBackup(client, file, { fresh: true });
     await client.set('/bulk-0', 'only in the log');
-    await expect(saveBackup(client, stallingStream(replaceAll), { fresh: false })).rejects.toThrow('the log was purged');
+    await expect(saveBackup(client, stallingStream(replaceAll), { fresh: false })).rejects.toThrow(
+      'the log was purged',
+    );
   });
 
   it('a backup makes the server take a new snapshot if the start of its existing one is damaged', async () => {

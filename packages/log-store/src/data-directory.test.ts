@@ -273,13 +273,16 @@ describe('a lock file that was not released', () => {
     return refusal(root, self);
   }
 
-  it.each([0x6969, 0xfe534d42, 0xff534d42, 0xc36400])("refuses another machine's on the network file system %i", async (type) => {
-    const message: unknown = expect.stringMatching(/in use on db2: .* delete .*lock/);
-    expect(await startAfter('db2', type)).toMatchObject({ code: 'FOLDER_IN_USE', message });
-    expect(await readdir(root)).toEqual(['lock']);
-    await rm(join(root, 'lock'));
-    expect(await refusal(root, self)).toBe('opened');
-  });
+  it.each([0x6969, 0xfe534d42, 0xff534d42, 0xc36400])(
+    "refuses another machine's on the network file system %i",
+    async (type) => {
+      const message: unknown = expect.stringMatching(/in use on db2: .* delete .*lock/);
+      expect(await startAfter('db2', type)).toMatchObject({ code: 'FOLDER_IN_USE', message });
+      expect(await readdir(root)).toEqual(['lock']);
+      await rm(join(root, 'lock'));
+      expect(await refusal(root, self)).toBe('opened');
+    },
+  );
 
   it.each([
     ["this machine's on NFS", hostname(), 0x6969],

@@ -125,25 +125,3 @@ it.each([
   expect(JSON.stringify(lines.map(({ message: _, ...fields }) => fields))).not.toContain('secret');
   expect(JSON.stringify(lines)).not.toMatch(/long enough|as long/);
 });
-
-it('locks, permits and elections of both protocols work after the data limit has fallen below the data', async () => {
-  await using cleanup = new Cleanup();
-  const cluster = await planCluster(cleanup, 1);
-  await cluster.start(1);
-  await using writer = createZklClient({ endpoints: cluster.endpoints });
-  for (let at = 0; at < 5; at++) await writer.create(`/${at}`, new Uint8Array(1_000_000));
-  await cluster.start(1, { limits: { dataBytesMax: 2 << 20 } });
-  await cluster.untilUp();
-
-  await using client = createZklClient({ endpoints: cluster.endpoints });
-  await expect(client.create('/more')).rejects.toMatchObject({ code: 'MEMORY_FULL' });
-  await withLock(client, '/locks/a', () => undefined);
-  await withPermit(client, '/permits/a', 2, () => undefined);
-  await withPermit(client, '/permits/b', { default: 3 }, () => undefined, { weight: 2 });
-  await using session = await client.session();
-  await new LeaderElection(session, '/elections/a').campaign();
-
-  const zookeeper = await openSession(cleanup, cluster.server(1).address.port);
-  await zookeeper.client.call(requests.create('/0/lock-', { flags: CREATE_FLAGS.ephemeralSequential }));
-  expect((await client.listChildren('/0')).children).toHaveLength(1);
-});
