@@ -1,9 +1,11 @@
 // Tests of ZooKeeper clients while servers fail, are partitioned, catch up and leave.
 import { connect, type Socket } from 'node:net';
+import { createClient, LeaderElection, runOnce, withLock, withPermit } from '@zkl/client-sdk';
 import { startTestCluster, type TestClusterOptions } from '@zkl/testing';
 import { CONNECTION_LOSS, CREATE_FLAGS, ERROR, EVENT, requests } from '@zkl/zookeeper/testing';
-import { afterEach, expect, it } from 'vitest';
+import { afterEach, expect, it, vi } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
+import { planCluster } from '../support/cluster.js';
 import { eventually, until } from '../support/until.js';
 import { openSession, sendWord, startZklCluster, tryConnect } from './harness.js';
 
@@ -128,4 +130,27 @@ it('ZooKeeper watchers are made to reconnect when their server skips changes by 
   const again = await openSession(cleanup, address, connected);
   await again.client.call(requests.setWatches(zxid, { data: ['/watched'] }));
   expect(again.client.events).toMatchObject([{ type: EVENT.dataChanged, path: '/watched' }]);
+});
+
+it('locks, permits and elections of both protocols work after the data limit has fallen below the data', async () => {
+  const cluster = await planCluster(cleanup, 1);
+  await cluster.serve([1]);
+  await using writer = createClient({ endpoints: cluster.endpoints });
+  for (let at = 0; at < 5; at++) await writer.create(`/${at}`, new Uint8Array(1_000_000));
+  await cluster.serve([1], { limits: { dataBytesMax: 2 << 20 } });
+
+  await using client = createClient({ endpoints: cluster.endpoints });
+  await expect(client.create('/more')).rejects.toMatchObject({ code: 'MEMORY_FULL' });
+  const work = vi.fn();
+  await expect(runOnce(client, 'job', 'slot', work, { keepMs: 1_000 })).rejects.toMatchObject({ code: 'MEMORY_FULL' });
+  expect(work).not.toHaveBeenCalled();
+  await withLock(client, '/locks/a', () => undefined);
+  await withPermit(client, '/permits/a', 2, () => undefined);
+  await withPermit(client, '/permits/b', { default: 3 }, () => undefined, { weight: 2 });
+  await using session = await client.session();
+  await new LeaderElection(session, '/elections/a').lead();
+
+  const zookeeper = await openSession(cleanup, cluster.members[1]!);
+  await zookeeper.client.call(requests.create('/0/lock-', undefined, { flags: CREATE_FLAGS.ephemeralSequential }));
+  expect((await client.listChildren('/0')).children).toHaveLength(1);
 });
