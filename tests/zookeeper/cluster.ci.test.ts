@@ -137,7 +137,7 @@ it('locks, permits and elections of both protocols work after the data limit has
   await cluster.serve([1]);
   await using writer = createClient({ endpoints: cluster.endpoints });
   for (let at = 0; at < 5; at++) await writer.create(`/${at}`, new Uint8Array(1_000_000));
-  await cluster.serve([1], { limits: { dataBytesMax: 2 << 20 } });
+  await cluster.serve([1], { zookeeper: { enabled: true }, limits: { dataBytesMax: 2 << 20 } });
 
   await using client = createClient({ endpoints: cluster.endpoints });
   await expect(client.create('/more')).rejects.toMatchObject({ code: 'MEMORY_FULL' });

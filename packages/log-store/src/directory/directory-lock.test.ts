@@ -273,9 +273,10 @@ describe('on a network file system', { tags: 'linux' }, () => {
   it.each([1, 2])('yields to a machine that creates the file after read %i of it', async (reads) => {
     const other = (await ownFile()).replace(/boot [\w-]+/, 'boot other');
     const read = fsp.readFile;
+    let done = 0;
     replace(fsp, 'readFile', (file: string) =>
       read(file, 'utf8').finally(async () => {
-        if (file === path() && --reads === 0) await writeFile(file, other);
+        if (file === path() && ++done === reads) await writeFile(file, other);
       }),
     );
     expect(await tryLock()).toBe('FOLDER_IN_USE');

@@ -179,9 +179,9 @@ export class DataLimit {
 
   /**
    * How far above the limit a lock may take the data. If the limit has fallen below the data, the
-   * reserve begins at their size. A server that restarts cannot tell that from a flood of locks, and
-   * would add a reserve each time. So it does that only while the existing locks, taken to be of this
-   * one's size, fit into the reserve or half of the excess, and into the limit.
+   * reserve begins at their size. A server that restarts cannot tell that from a flood of locks,
+   * and would add a reserve each time. So it does that only while the existing locks, taken to be
+   * of this one's size, fit into the reserve or half of the excess, and into the limit.
    */
   #reserveFor(lockBytes: number, share: number): number {
     const { max, dataBytes } = this.#least;
