@@ -132,18 +132,10 @@ export async function liveValue<T>(client: Client, path: string, options: LiveVa
   /** Watches the znode until the application stops it, and then rejects with the reason. */
   async function follow(): Promise<never> {
     using either = joinSignals([signal, closing.signal]);
-    const unrelated = internalsOf(client).caller?.clusterAccess.clusterUuids.onUnrelated;
-    let replaced: ZklError | undefined;
-    // The next watch begins with a snapshot, which clears the error once the data are back.
-    const onUnrelated = (message: string): void => {
-      replaced = makeError({ code: 'CLUSTER_REPLACED', message, outcome: 'rejected', retryable: true, path });
-      watch?.close();
-    };
-    unrelated?.add(onUnrelated);
-    using _ = { [dispose]: () => unrelated?.delete(onUnrelated) };
-    for (; ; replaced = undefined) {
+    for (;;) {
       try {
         watch = client.watch(path, { snapshot: true, data: true, signal: either.signal });
+        using replaced = closeIfReplaced(client, path, watch);
         for await (const event of new TypedWatch(watch, decode)) {
           if (isStarting && zxid < 0n && event.error !== undefined)
             await refuseStart(client, path, event.error, either.signal);
@@ -152,7 +144,7 @@ export async function liveValue<T>(client: Client, path: string, options: LiveVa
           loaded.resolve();
           wake();
         }
-        throw replaced ?? closedError();
+        throw replaced.error ?? closedError();
       } catch (error) {
         wake();
         either.signal.throwIfAborted();
@@ -181,6 +173,21 @@ export async function liveValue<T>(client: Client, path: string, options: LiveVa
   await atMost(waitMs, loaded.promise);
   isStarting = false;
   return live;
+}
+
+/**
+ * Closes the watch if the cluster has started empty, so that the live value reports that. Its next
+ * watch begins with a snapshot, which clears the error once the data are back.
+ */
+function closeIfReplaced(client: Client, path: string, watch: Watch): Disposable & { error?: ZklError } {
+  const listeners = internalsOf(client).caller?.clusterAccess.clusterUuids.onUnrelated;
+  const result: Disposable & { error?: ZklError } = { [dispose]: () => void listeners?.delete(onUnrelated) };
+  function onUnrelated(message: string): void {
+    result.error = makeError({ code: 'CLUSTER_REPLACED', message, outcome: 'rejected', retryable: true, path });
+    watch.close();
+  }
+  listeners?.add(onUnrelated);
+  return result;
 }
 
 /**
