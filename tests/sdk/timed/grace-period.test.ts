@@ -176,19 +176,32 @@ for (const isInList of [false, true])
     });
   });
 
-it('close refuses a bad option, and leaves the client open', async ({ admin }) => {
-  for (const options of [{ graceMs: -1 }, { graceMs: '5' }, { graceMs: NaN }, { grace: 5 }, { timeoutMs: 5 }, 30_000])
-    await expect(admin.close(options as never)).rejects.toMatchObject({ code: 'BAD_ARGUMENTS' });
+it('close refuses an invalid graceMs, and leaves the client open', async ({ admin }) => {
+  for (const graceMs of [-1, '5', NaN, Infinity])
+    await expect(admin.close({ graceMs } as never)).rejects.toMatchObject({ code: 'BAD_ARGUMENTS' });
   expect(await zkl.withLock(admin, '/lock', () => 1)).toBe(1);
 });
 
-it('close can be a listener', async ({ client }) => {
-  for (const values of [['SIGTERM', 15], [1], [null], [new Event('abort')], [{ signal: 'SIGINT', manual: false }]]) {
+it('close can be a listener, and reports only what looks like a grace period', async ({ client, logged }) => {
+  const events = ['SIGTERM', 1, 0xc0000005, null, new Event('abort'), new Error('failed'), { timeoutMs: 5 }];
+  const mistakes = [30_000, { grace: 5 }];
+  for (const value of [...events, { graceMs: undefined }, ...mistakes]) {
     const closing = client();
     const running = zkl.withLock(closing, '/lock', ENDLESS).catch(vi.fn());
     await settle();
     const listener: (signal: NodeJS.Signals) => unknown = closing.close.bind(closing);
-    new EventEmitter().on('stop', listener).emit('stop', ...values);
+    new EventEmitter().on('stop', listener).emit('stop', value);
     expect(await isPending(running)).toBe(false);
   }
+  expect(logged('argument_ignored')).toBe(mistakes.length);
+});
+
+// Fastify and test runners wait for a callback from a hook that declares parameters.
+it('close declares no parameter', async ({ admin, logged }) => {
+  const jobs = [zkl.schedule(admin, 'job', { cron: RARELY }, ENDLESS), zkl.scheduleEach(admin, 'list', {}, ENDLESS)];
+  for (const each of [...jobs, admin]) {
+    expect(each.close.length).toBe(0);
+    await each.close(30_000 as never);
+  }
+  expect(logged('argument_ignored')).toBe(3);
 });

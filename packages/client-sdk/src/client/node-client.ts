@@ -21,9 +21,9 @@ export class NodeClient extends ZklClient {
     pollMembersWhileIdle(this.caller);
   }
 
-  override close(options?: CloseOptions, extra?: unknown): Promise<void> {
+  override close(options: CloseOptions = {}): Promise<void> {
     this.#disarm ??= this.#exitGuard.arm(() => this.#onExit());
-    return super.close(options, extra);
+    return super.close(options);
   }
 
   protected override async release(): Promise<void> {

@@ -128,8 +128,8 @@ export class ZklClient extends ZklCalls implements Client {
     return server;
   }
 
-  close(options?: CloseOptions, extra?: unknown): Promise<void> {
-    return promiseTry(() => this.#close(graceMsOf(options, extra)));
+  close(options: CloseOptions = {}): Promise<void> {
+    return promiseTry(() => this.#close(graceMsOf(options, this.#clusterAccess.options.diagnostics)));
   }
 
   #close(graceMs: number | undefined): Promise<void> {

@@ -76,8 +76,8 @@ export function schedule(
   const closing = new AbortController();
   reserveJob(client, settings, closing.signal);
   const runner = new Runner(client, reportJob(client, settings), untilClosing(client, closing.signal));
-  const close = async (given?: CloseOptions, extra?: unknown): Promise<void> => {
-    closing.abort(jobStopOf(given, extra));
+  const close = async (given: CloseOptions = {}): Promise<void> => {
+    closing.abort(jobStopOf(client, given));
     await runner.untilStopped();
   };
   return { ready: runner.ready, close, [Symbol.asyncDispose]: close };

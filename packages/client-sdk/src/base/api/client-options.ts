@@ -36,6 +36,7 @@ export interface ClientLogFields {
    *   other, and one of them runs in this client.
    * - `watch_limit_reached`: held locks exceed the servers' limit on watches, so their deletion is
    *   noticed within a second instead of at once; once for each client.
+   * - `argument_ignored`: `close` got a time in another form than `{ graceMs }`.
    */
   readonly event: string;
   /**

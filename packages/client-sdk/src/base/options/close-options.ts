@@ -1,4 +1,5 @@
-import { badArguments, integerOption, onlyKnown } from './validate.js';
+import type { ClientLogFields } from '../api/client-options.js';
+import { describeValue, integerOption } from './validate.js';
 
 /** Options of `close` of a client or a job. */
 export interface CloseOptions {
@@ -11,21 +12,28 @@ export interface CloseOptions {
 }
 
 const GRACE_MS_MAX = 86_400_000;
-const EXIT_CODE_MAX = 255;
-const TIME_OPTION = /[Gg]race|drain|timeout|Ms$/;
 
 /**
- * Reads the arguments of `close`. As a listener, it receives any value: the name of a signal, an
- * exit code, an event or a result. So only what looks like a time for the shutdown is checked.
+ * Reads the argument of `close`. As a listener, it receives any value: the name of a signal, an
+ * exit code, an event or a result. So what only looks like a grace period is reported, and ignored.
  *
- * @throws {@link BadArgumentsError}
+ * A `close` must declare no required parameter: Fastify and test runners would take a function with
+ * a greater `length` for one that calls back, and wait for that forever.
+ *
+ * @throws {@link BadArgumentsError} for an invalid `graceMs`.
  */
-export function graceMsOf(options: unknown, extra?: unknown): number | undefined {
-  if (typeof options === 'number' && options > EXIT_CODE_MAX && extra === undefined)
-    throw badArguments('Invalid options for close: expected an object', `Call close({ graceMs: ${options} })`);
-  if (typeof options !== 'object' || options === null) return undefined;
-  if (options.constructor?.name === 'Object' && Object.keys(options).some((name) => TIME_OPTION.test(name)))
-    onlyKnown('close', options, ['graceMs']);
-  const { graceMs }: CloseOptions = options;
-  return graceMs === undefined ? undefined : integerOption('graceMs', graceMs, 0, GRACE_MS_MAX, 0);
+export function graceMsOf(
+  options: unknown,
+  diagnostics?: { report(fields: ClientLogFields, what: string): void },
+): number | undefined {
+  const given: CloseOptions = typeof options === 'object' && options !== null ? options : {};
+  if (given.graceMs !== undefined) return integerOption('graceMs', given.graceMs, 0, GRACE_MS_MAX, 0);
+  const isTime = typeof options === 'number' && options >= 1_000 && options <= GRACE_MS_MAX;
+  const ignored = isTime ? options : Object.keys(given).find((name) => name !== 'graceMs' && /^grace/i.test(name));
+  if (ignored !== undefined)
+    diagnostics?.report(
+      { event: 'argument_ignored' },
+      `close() has ignored ${describeValue(ignored)}, and gives no grace period. Pass { graceMs } for one`,
+    );
+  return undefined;
 }

@@ -170,7 +170,7 @@ export interface Client extends Calls, AsyncDisposable {
    * partitions, announcements and handles are asked to stop, at once. Resolves as soon as all work
    * has ended. A later call can shorten the grace period; without `graceMs`, it only waits.
    *
-   * @throws {@link BadArgumentsError} for an invalid option. The client then stays open.
+   * @throws {@link BadArgumentsError} for an invalid `graceMs`. The client then stays open.
    */
   close(options: CloseOptions | undefined): Promise<void>;
   /**

@@ -74,7 +74,7 @@ export function scheduleEach(
     OPTIONS.filter((option) => option !== 'cron'),
   );
   const list = new JobList(client, folder, { ...options }, fn);
-  const close = async (given?: CloseOptions, extra?: unknown): Promise<void> => list.close(jobStopOf(given, extra));
+  const close = async (given: CloseOptions = {}): Promise<void> => list.close(jobStopOf(client, given));
   // A job must not inherit the user or the transaction of the request that happens to add it.
   const set = bindContext((definitions: readonly JobDefinition[]) => outsideTasks(() => list.set(definitions)));
   return { set, close, [Symbol.asyncDispose]: close };

@@ -1,4 +1,5 @@
 import { graceMsOf } from '../../../base/options/close-options.js';
+import { diagnosticsOf } from '../../internal/internals-of.js';
 
 /** Why a job is stopping, if the application has closed it with a grace period of its own. */
 export class JobStop extends Error {
@@ -10,8 +11,8 @@ export class JobStop extends Error {
   }
 }
 
-/** The abort reason for the arguments of a job's `close`. @throws {@link BadArgumentsError} */
-export function jobStopOf(options: unknown, extra: unknown): JobStop | undefined {
-  const graceMs = graceMsOf(options, extra);
+/** The abort reason for the argument of a job's `close`. @throws {@link BadArgumentsError} */
+export function jobStopOf(client: object, options: unknown): JobStop | undefined {
+  const graceMs = graceMsOf(options, diagnosticsOf(client));
   return graceMs === undefined ? undefined : new JobStop(graceMs);
 }
