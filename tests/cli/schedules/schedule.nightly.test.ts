@@ -1,6 +1,8 @@
 // Tests `zkl schedule`, which runs a program as a job.
 import { createClient, Schedules, type Client, type JobRun } from '@zkl/client-sdk';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { send } from '../../../packages/cli/src/child-process/kill-process-tree.js';
+import { listProcesses } from '../../../packages/cli/src/child-process/list-processes.js';
 import { Cleanup } from '../../support/cleanup.js';
 import { startServer } from '../../support/cluster.js';
 import { RARELY } from '../../support/stored-job.js';
@@ -112,6 +114,18 @@ test.each([
   old.kill('SIGTERM');
   expect(await old.ended).toBe(0);
   expect((await jobs.get(name)).runs).toMatchObject([run]);
+});
+
+test('a program has not finished within --grace if all processes got SIGTERM, as from systemd', async () => {
+  const old = await start('all', `trap 'exit 0' TERM; sleep 600 & echo $PPID working; wait`, ['--grace', '10m']);
+  await jobs.runNow('all');
+  await untilPrinted(old, 'working');
+  const all = listProcesses();
+  const pids = new Set([Number(/(\d+) working/.exec(old.stderr())![1])]);
+  for (const pid of pids) for (const entry of all) if (entry.parent === pid) pids.add(entry.pid);
+  for (const pid of pids) send(pid, 'SIGTERM');
+  expect(await old.ended).toBe(0);
+  expect((await jobs.get('all')).runs).toMatchObject([{ outcome: 'waiting', attempts: 0 }]);
 });
 
 test('a program that outlasts SIGTERM is killed when its lock is lost', async () => {

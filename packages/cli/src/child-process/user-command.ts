@@ -9,6 +9,7 @@ import { PROGRAM_SIGNALS } from '../framework/program-signals.js';
 import type { TerminationSignals } from '../framework/termination-signals.js';
 import { type CommandEnd, GuardedCommand } from './guarded-command.js';
 import { send } from './kill-process-tree.js';
+import { startSignalWitness } from './signal-witness.js';
 
 /** A terminal sends these signals to its whole foreground process group. */
 const BY_TERMINAL: ReadonlySet<string> = new Set(['SIGINT', 'SIGQUIT']);
@@ -59,6 +60,7 @@ export async function runUserCommand(words: readonly string[], options: UserComm
   // A closed standard output makes `zkl` exit early with this code, which cuts the job short. The
   // result of `main` replaces it.
   process.exitCode = EXIT_FAILED;
+  using witness = graceMs === undefined ? undefined : startSignalWitness(hasGroup);
   const command = start(words, options, hasGroup);
   let grace: NodeJS.Timeout | undefined;
   let isSignalled = signal.aborted;
@@ -92,7 +94,8 @@ export async function runUserCommand(words: readonly string[], options: UserComm
     const end = await ended;
     // A daemon may keep the output pipe open, so limit the wait for `close`.
     if (command.child.stdout) await Promise.race([closed, delay(LAST_OUTPUT_MS)]);
-    return { ...end, isWithinGrace: grace !== undefined && !isSignalled };
+    const isWithinGrace = grace !== undefined && !isSignalled && !(await witness?.wasKilled());
+    return { ...end, isWithinGrace };
   } catch (error) {
     throw notStarted(words, error);
   } finally {
