@@ -9,7 +9,6 @@ import { PROGRAM_SIGNALS } from '../framework/program-signals.js';
 import type { TerminationSignals } from '../framework/termination-signals.js';
 import { type CommandEnd, GuardedCommand } from './guarded-command.js';
 import { send } from './kill-process-tree.js';
-import { startSignalWitness } from './signal-witness.js';
 
 /** A terminal sends these signals to its whole foreground process group. */
 const BY_TERMINAL: ReadonlySet<string> = new Set(['SIGINT', 'SIGQUIT']);
@@ -60,7 +59,8 @@ export async function runUserCommand(words: readonly string[], options: UserComm
   // A closed standard output makes `zkl` exit early with this code, which cuts the job short. The
   // result of `main` replaces it.
   process.exitCode = EXIT_FAILED;
-  using witness = graceMs === undefined ? undefined : startSignalWitness(hasGroup);
+  using witness =
+    graceMs === undefined ? undefined : (await import('./signal-witness.js')).startSignalWitness(hasGroup);
   const command = start(words, options, hasGroup);
   let grace: NodeJS.Timeout | undefined;
   let isSignalled = signal.aborted;
