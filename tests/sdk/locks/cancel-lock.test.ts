@@ -223,9 +223,17 @@ it('a client with a chroot cancels its own lock', async () => {
   expect(held.signal.aborted).toBe(true);
 });
 
+it.each([true, false])('one call can choose between preempt and ifAvailable (preempt: %s)', async (isNew) => {
+  const holder = call(`/either-${isNew}`);
+  await holder.started;
+  holder.finish();
+  const result = await withLock(other, `/either-${isNew}`, () => 'ran', { preempt: isNew, ifAvailable: !isNew });
+  expect(result).toBe(isNew ? 'ran' : undefined);
+});
+
 it('refuses options that make no sense', async () => {
   const calls = [
-    withLock(client, '/a', () => 0, { preempt: true, ifAvailable: true } as never),
+    withLock(client, '/a', () => 0, { preempt: true, ifAvailable: true }),
     withPermit(client, '/a', 1, () => 0, { preempt: true } as never),
     cancelLock(client, '/a', { token: 1 } as never),
   ];

@@ -15,7 +15,7 @@ import { failAs } from '../internal/reword-error.js';
 import { contenderOf } from './entries-ahead.js';
 import type { Entry } from './queue-front.js';
 
-type Via = Pick<Calls, 'children' | 'transaction' | 'watch'>;
+type Via = Parameters<typeof cancelLock>[0];
 
 /** Locks and read-write locks of the SDK. Other recipes may depend on an entry's version. */
 const CANCELLABLE_PREFIXES: readonly string[] = ['lock-', 'read-', 'write-'];
@@ -65,7 +65,7 @@ export interface CancelLockResult {
  * ```
  */
 export async function cancelLock(
-  client: Via,
+  client: Pick<Calls, 'children' | 'transaction' | 'watch'>,
   path: string,
   options: CancelLockOptions = {},
 ): Promise<CancelLockResult> {
