@@ -223,6 +223,38 @@ it('a client with a chroot cancels its own lock', async () => {
   expect(held.signal.aborted).toBe(true);
 });
 
+/** Queues a preempting call behind an entry that ignores it. */
+async function behindDeafHolder(path: string) {
+  const session = cleanup.use(await other.session());
+  const deaf = await session.create(`${path}/lock-`, null, { mode: 'ephemeralSequential', parents: true });
+  const waiter = call(path, { preempt: true });
+  waiter.finish();
+  await until('the request', async () => (await other.exists(deaf.path))!.version === 1);
+  const dropEntry = () => session.transaction().delete(`${path}/lock-0000000001`);
+  return { waiter, deaf, dropEntry };
+}
+
+it('a preempting call that has lost its entry rejoins if no call has come since', async () => {
+  const { waiter, deaf, dropEntry } = await behindDeafHolder('/rejoin');
+  await dropEntry().delete(deaf.path).commit();
+  await waiter.started;
+  expect(await cancelLock(other, '/rejoin')).toEqual({ outcome: 'cancelled' });
+  await waiter.end;
+});
+
+it.each(['waits', 'has left', 'may have come'])('it does not rejoin if a newer call %s', async (kind) => {
+  const path = `/overtaken-${kind.length}`;
+  const { waiter, deaf, dropEntry } = await behindDeafHolder(path);
+  const steps = dropEntry().delete(deaf.path);
+  if (kind === 'may have come') steps.delete(path).create(path);
+  else steps.create(`${path}/lock-`, null, { mode: 'ephemeralSequential' });
+  if (kind === 'has left') steps.delete(`${path}/lock-0000000002`);
+  const { zxid } = await steps.commit();
+  expect(await Promise.race([waiter.end, waiter.started])).toMatchObject({ code: 'LOCK_LOST' });
+  // An entry of its own would look like a newer call to the newest.
+  expect((await other.exists(path))!.pzxid).toBe(zxid);
+});
+
 it.each([true, false])('one call can choose between preempt and ifAvailable (preempt: %s)', async (isNew) => {
   const holder = call(`/either-${isNew}`);
   await holder.started;

@@ -18,6 +18,7 @@ import { DeletionWatch, type OnLoss, type SetListener } from '../internal/owners
 import { QUEUE_PAGE_SIZE, EntriesAhead, type Ahead } from './entries-ahead.js';
 import { cancelEarlier } from './cancel-lock.js';
 import { EntryCancellation } from './entry-cancellation.js';
+import type { Preemption } from './preemption.js';
 import { readFront, type Front } from './queue-front.js';
 import { trackHolder, trackWait, type HolderKind } from './self-deadlock.js';
 import { createEntry, type OwnEntry, type EntryOptions } from './create-entry.js';
@@ -47,8 +48,8 @@ export interface QueueOptions extends EntryOptions {
   readonly others?: readonly OwnZnode[] | undefined;
   /** Others may ask the owner to stop. Its recipe must then not write to the entry itself. */
   readonly isCancellable?: boolean | undefined;
-  /** Cancels earlier entries. It keeps the first join's zxid, so a rejoin spares newer calls. */
-  readonly preemption?: { before?: bigint } | undefined;
+  /** Set if the call cancels all earlier entries. */
+  readonly preemption?: Preemption | undefined;
 }
 
 /** The result of waiting for the blocking entry. */
@@ -84,7 +85,7 @@ type End =
  * While waiting, a contender also watches its own entry: if another client deletes it, the
  * contender must not conclude that it has reached the front.
  */
-export class Contender implements OwnZnode {
+export class Contender implements OwnZnode, SetListener {
   readonly #session: Session;
   readonly #options: QueueOptions;
   /** Undefined if the queue was empty, because that entry never waits. */
@@ -103,8 +104,10 @@ export class Contender implements OwnZnode {
   #hasWaited = false;
   /** The watch on this contender's own entry, started when it first has to wait. */
   #deletionWatch: DeletionWatch | undefined;
-  /** Created when the entry is first read or watched, which most entries never are. */
+  /** Created when the entry is written to, which most entries never are. */
   #cancellation: EntryCancellation | undefined;
+  /** What a cancellation aborts: the wait for the lock, and later its holding. */
+  #cancelTarget: AbortController | SessionHolding | undefined;
 
   constructor(session: Session, queueOptions: QueueOptions, own: OwnEntry) {
     this.#session = session;
@@ -186,13 +189,14 @@ export class Contender implements OwnZnode {
   }
 
   async #followQueue(given: AbortSignal | undefined): Promise<boolean> {
-    const { parentPath, preemption } = this.#options;
-    const cancellation = this.#ensureCancellation();
-    using stop = cancellation && joinSignals([given, (cancellation.target = new AbortController()).signal]);
+    const { parentPath, preemption, isCancellable } = this.#options;
+    const cancelled = isCancellable ? new AbortController() : undefined;
+    this.#cancelTarget = cancelled;
+    using stop = cancelled && joinSignals([given, cancelled.signal]);
     const signal = stop?.signal ?? given;
     if (preemption !== undefined) {
       this.#watchOwnEntry();
-      await untilAborted(cancelEarlier(this.#session, parentPath, preemption.before!, signal), signal);
+      await untilAborted(cancelEarlier(this.#session, parentPath, this.czxid, signal), signal);
     }
     // A lost connection brings all its waiters here at once. If each of them listed a long queue,
     // the session's other calls would wait for seconds behind those reads.
@@ -203,7 +207,7 @@ export class Contender implements OwnZnode {
       const ahead = guess ?? (await untilAborted(this.#readQueue(triesGuess), signal));
       triesGuess = false;
       if (ahead === undefined) return false;
-      if (cancellation?.watch.checking !== undefined) await this.#throwIfCancelled(signal);
+      if (this.#cancellation?.watch.checking !== undefined) await this.#throwIfCancelled(signal);
       const { blocker, isNext, isSecond } = ahead;
       if (blocker === undefined) return true;
       // Watch our own entry first, so that if both entries are deleted, its event arrives first.
@@ -228,9 +232,7 @@ export class Contender implements OwnZnode {
   hold(stop?: AbortSignal, listener?: SetListener): SessionHolding {
     const follow = (callback: OnLoss): (() => void) => {
       // A turn does not say that the entry is untouched, and the watch starts only from there.
-      const isUnread = this.#turn !== undefined && this.#cancellation === undefined;
-      this.#stopOnCancel(holding, this.#ensureCancellation());
-      if (isUnread) this.#cancellation?.watch.onSet(this.#seenAt);
+      if (this.#turn !== undefined && !this.#hasWaited) this.onSet(this.#seenAt);
       const stop = this.#watchOwnEntry(listener).subscribe(callback);
       const others = this.#options.others?.map((own) => new DeletionWatch(this.#session, own, own.czxid));
       const stops = others?.map((watch) => watch.subscribe(callback));
@@ -242,9 +244,17 @@ export class Contender implements OwnZnode {
     const shutdown = stop ?? drainOf(this.#session).workSignal(holder === 'function' ? 'function' : 'open-ended');
     const holding = new SessionHolding(this.#session, this.czxid, leave, follow, shutdown);
     if (holder !== undefined) holding.onStop(trackHolder(this.#session, parentPath, holder));
-    this.#stopOnCancel(holding, this.#cancellation);
+    this.#cancelTarget = holding;
+    if (this.#cancellation?.reason !== undefined) holding.abort(this.#cancellation.reason);
     if (holder === 'handle') holding.asHandle(parentPath);
     return observedHolding(this.#session, parentPath, holding);
+  }
+
+  onSet(mzxid: bigint): void {
+    if (this.#options.isCancellable !== true || mzxid <= this.czxid) return;
+    const abort = (reason: Error): void => this.#cancelTarget?.abort(reason);
+    this.#cancellation ??= new EntryCancellation(this.#session, this, this.#options, abort);
+    this.#cancellation.watch.onSet(mzxid);
   }
 
   /** Deletes the entry. Does nothing if it is already gone. */
@@ -281,19 +291,8 @@ export class Contender implements OwnZnode {
     }
   }
 
-  #watchOwnEntry(listener: SetListener | undefined = this.#cancellation?.watch): DeletionWatch {
+  #watchOwnEntry(listener: SetListener | undefined = this.#options.isCancellable ? this : undefined): DeletionWatch {
     return (this.#deletionWatch ??= new DeletionWatch(this.#session, this, this.#seenAt, listener));
-  }
-
-  #ensureCancellation(): EntryCancellation | undefined {
-    if (this.#options.isCancellable !== true) return undefined;
-    return (this.#cancellation ??= new EntryCancellation(this.#session, this, this.#options));
-  }
-
-  #stopOnCancel(holding: SessionHolding, cancellation: EntryCancellation | undefined): void {
-    if (cancellation === undefined) return;
-    cancellation.target = holding;
-    if (cancellation.reason !== undefined) holding.abort(cancellation.reason);
   }
 
   /** A waiter whose entry was written to must not start before it knows what that write means. */
@@ -321,7 +320,7 @@ export class Contender implements OwnZnode {
     this.#session.signal.throwIfAborted();
     if (ahead === undefined) return undefined;
     this.#seenAt = ahead.zxid;
-    this.#ensureCancellation()?.watch.onSet(ahead.mzxid);
+    this.onSet(ahead.mzxid);
     this.#isFirst = ahead.blocker === undefined && ahead.isNext;
     return ahead;
   }
@@ -363,12 +362,13 @@ async function queue(session: Session, queueOptions: QueueOptions, options: Acqu
   using limit = waitLimitOf('acquire', queueOptions.parentPath, options, session);
   const { signal } = limit;
   const isExclusive = queueOptions.prefix === LOCK_ENTRY_PREFIX && queueOptions.waitsFor === undefined;
-  const { preemption } = queueOptions;
+  const { parentPath, preemption } = queueOptions;
   for (;;) {
+    if (preemption?.hasJoined) await untilAborted(preemption.checkRejoin(session, parentPath), signal);
     // A preempting call watches its entry instead, so that a newer one can stop its requests.
     const contender = await Contender.join(session, queueOptions, signal, isExclusive && preemption === undefined);
-    if (preemption !== undefined) preemption.before ??= contender.czxid;
     try {
+      preemption?.afterJoin(contender, parentPath);
       if (await contender.untilFree(signal)) return contender;
     } catch (error) {
       contender.abandon();

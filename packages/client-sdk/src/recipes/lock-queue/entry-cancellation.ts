@@ -24,17 +24,17 @@ export class EntryCancellation implements Cancellable {
   readonly watch: CancelWatch = new CancelWatch(this, this.#onRequest.bind(this));
   touchedAt: bigint;
   reason: ZklError | undefined;
-  /** The wait for the lock, and later its holding. */
-  target: { abort(reason: ZklError): void } | undefined;
   readonly #session: Session;
   readonly #entry: OwnZnode;
   readonly #options: EntryOptions;
+  readonly #abort: (reason: ZklError) => void;
   #confirming: Promise<unknown> | undefined;
 
-  constructor(session: Session, entry: OwnZnode, options: EntryOptions) {
+  constructor(session: Session, entry: OwnZnode, options: EntryOptions, abort: (reason: ZklError) => void) {
     this.#session = session;
     this.#entry = entry;
     this.#options = options;
+    this.#abort = abort;
     this.touchedAt = entry.czxid;
   }
 
@@ -67,6 +67,6 @@ export class EntryCancellation implements Cancellable {
       path: parentPath,
     });
     reasons.add(this.reason);
-    this.target?.abort(this.reason);
+    this.#abort(this.reason);
   }
 }

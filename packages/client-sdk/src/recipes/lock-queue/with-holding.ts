@@ -8,8 +8,9 @@ import type { Session } from '../../client/api/session.js';
 import { enclosingTasks } from '../../engine/work/async-task-context.js';
 import { Work, type Outcome } from '../../engine/work/run-user-function.js';
 import { trackNestedWait } from './nested-waits.js';
-import { lostError, type QueueOptions } from './contender.js';
+import { lostError } from './contender.js';
 import { isLockCancellation } from './entry-cancellation.js';
+import { Preemption } from './preemption.js';
 import { deferCleanup } from '../internal/defer-cleanup.js';
 import type { AcquireOptions, Holding, SessionHolding } from '../internal/ownership/holding.js';
 import { diagnosticsOf, drainOf } from '../internal/internals-of.js';
@@ -25,7 +26,7 @@ interface Request {
   readonly path: string;
   readonly data: string | undefined;
   readonly ifAvailable: boolean;
-  readonly preemption: QueueOptions['preemption'];
+  readonly preemption: Preemption | undefined;
 }
 
 /** What differs between a lock and a permit. */
@@ -61,7 +62,7 @@ export async function withHolding<T>(
   if (typeof fn !== 'function')
     throw badArguments(`Invalid callback: ${describeValue(fn)}`, `Call ${kind.signature}`, path);
   const ifAvailable = flag('ifAvailable', options.ifAvailable, false);
-  const preemption = flag('preempt', options.preempt, false) ? {} : undefined;
+  const preemption = flag('preempt', options.preempt, false) ? new Preemption() : undefined;
   if (ifAvailable && preemption) throw badArguments('preempt and ifAvailable exclude each other', 'Omit one', path);
   const { data } = options;
   if (data !== undefined && typeof data !== 'string')
