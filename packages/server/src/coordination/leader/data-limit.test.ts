@@ -230,6 +230,17 @@ describe('a limit that has fallen below the data', () => {
     });
   });
 
+  it('leaves locks a reserve if the limit rose and fell while another server was the leader', () => {
+    const { tree, create, start, flood } = overLimit(MAX / 4, 'ephemeral');
+    const limit = start();
+    limit.onPeerLimit(2, MAX / 2);
+    limit.check(encodeCommand(create('/other', 0)));
+    limit.onPeerLimit(2, MAX);
+    tree.apply(create('/more', MAX / 2));
+    limit.onPeerLimit(2, MAX / 2);
+    expect(flood(limit)).toBeGreaterThan(10);
+  });
+
   it('does not give the space of deleted data to locks', () => {
     const { tree, create, start, flood } = overLimit(3 * MAX, 'ephemeral');
     const limit = start();

@@ -115,6 +115,8 @@ export class DataLimit {
   /** No write waits for an observer, so a small one must not stop the writes of the cluster. */
   onMembersChanged(): void {
     this.#smallestPeerLimit = Math.min(...this.#voterLimits.map(([, bytes]) => bytes));
+    // A follower checks no writes, so `check` would miss a limit that rises and falls again.
+    if (this.max !== this.#least.max) this.#least.max = 0;
   }
 
   get #voterLimits(): [ServerId, number][] {
