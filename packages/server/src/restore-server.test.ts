@@ -87,6 +87,33 @@ it('raises the epoch on a new machine after several restores on another, also se
   expect(epochs.map((epoch) => epoch - epochs[0]!)).toEqual([0, 10, 60, 120]);
 });
 
+describe('over an earlier restore, whose successor on another machine it cannot see', () => {
+  const warning = expect.stringMatching(/held an earlier restore.*--after-epoch/) as unknown;
+  beforeEach(async () => {
+    await restore();
+    vi.setSystemTime(WEDNESDAY_MS + 600_000);
+  });
+
+  it('warns a script, unless it has named an epoch', async () => {
+    expect((await restore()).warnings).toContainEqual(warning);
+    expect((await restore({ afterEpoch: 0 })).warnings).not.toContainEqual(warning);
+  });
+
+  it.each([
+    [false, 'fencing tokens could repeat'],
+    [true, 'Waiting'],
+    [undefined, 'Waiting'],
+  ])('asks the operator, and after the confirmation %s reaches "%s"', async (answer, outcome) => {
+    const confirmNoRestore = vi.fn<() => Promise<boolean | undefined>>().mockResolvedValue(answer);
+    const onProgress = (step: string): void => {
+      if (step.startsWith('Waiting')) throw new Error(step);
+    };
+    const options = resolveOptions({ dataFolder, port: 0, limits: { logSegmentBytes: 1 << 20 } });
+    await expect(restoreResolved(options, { from, onProgress, confirmNoRestore })).rejects.toThrow(outcome);
+    expect(confirmNoRestore).toHaveBeenCalledWith(expect.stringContaining('holds an earlier restore'));
+  });
+});
+
 it.each(['a copy', 'an old source', 'afterEpoch'])('skips a range past an earlier restore with %s', async (reason) => {
   const { epoch } = await restore();
   if (reason === 'an old source') vi.setSystemTime(WEDNESDAY_MS + 7 * 86_400_000 + 600_000);
@@ -119,9 +146,9 @@ describe('if the clock cannot put it after a restore that it does not see', () =
       restoreResolved(resolveOptions({ dataFolder, port: 0, limits: { logSegmentBytes: 1 << 20 } }), {
         from,
         onProgress,
-        confirmNoRestoreSince: (timeMs) => {
+        confirmNoRestore: (question) => {
           vi.advanceTimersByTime(100_000);
-          return Promise.resolve(isConfirmed && timeMs === WEDNESDAY_MS);
+          return Promise.resolve(isConfirmed && question.includes(new Date(WEDNESDAY_MS).toISOString()));
         },
       });
     await expect(answer(false)).rejects.toThrow('fencing tokens could repeat');

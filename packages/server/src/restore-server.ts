@@ -23,6 +23,7 @@ import {
 } from './backup/restore/restore-checks.js';
 import { knownEpochOf } from './backup/restore/parse-known-epoch.js';
 import { hasClockGrown, restoreEpochOver } from './backup/restore/restore-epoch.js';
+import { RESTORE_EPOCHS } from './replica/identity/find-mismatch.js';
 import type { RestoreReport, RestoreRequest } from './backup/restore/restore-types.js';
 import type { Source } from './backup/restore/source-state.js';
 import { readZooKeeperSource, type ImportRequest } from './backup/restore/zookeeper-source.js';
@@ -55,8 +56,8 @@ export async function restoreServer(options: OrHostname<RestoreServerOptions>): 
 
 /** A request from the command line, which may be able to ask the operator. */
 export interface InteractiveRequest extends RestoreRequest {
-  /** Resolves with true only if the operator says that there was no restore since that time. */
-  readonly confirmNoRestoreSince?: ((timeMs: number) => Promise<boolean>) | undefined;
+  /** Resolves with whether the operator's answer is "no", or with undefined if there is none. */
+  readonly confirmNoRestore?: ((question: string) => Promise<boolean | undefined>) | undefined;
 }
 
 /** A restore from ZooKeeper's files. */
@@ -133,20 +134,26 @@ async function prepare(
   const knownEpoch = Math.max(source.epochMax, afterEpoch ?? 0);
   const [sinceMs, nowMs] = [Math.max(timeMs, source.savedAtMs ?? 0), Date.now()];
   const isSameWeek = hasClockGrown(sinceMs, nowMs);
+  // The age of a copy's source says nothing about the cluster that the copy replaces.
+  const epoch = restoreEpochOver(knownEpoch, replacedEpoch, nowMs, isSameWeek && !copy);
+  const staysInRange = epoch < replacedEpoch + RESTORE_EPOCHS;
   // Even this server's own data may have missed a restore on another. Without the wait, a warning
   // is enough: either no old client runs that could hold a greater fencing token, or the import
   // takes over the sessions of an ensemble that served until a moment ago.
-  let isEpochKnown = copy || afterEpoch !== undefined || isSameWeek;
+  let isEpochKnown = copy || afterEpoch !== undefined || (isSameWeek && !staysInRange);
   if (!isEpochKnown && waits) {
-    isEpochKnown = (await request.confirmNoRestoreSince?.(sinceMs)) === true;
-    if (!isEpochKnown) refuseUnknownEpoch(sinceMs, Math.max(knownEpoch, replacedEpoch));
+    const question = staysInRange
+      ? 'This directory holds an earlier restore. After that one, was the cluster restored on another machine, or did it have constant elections?'
+      : `Was this cluster restored or imported after ${new Date(sinceMs).toISOString()}, on any machine?`;
+    const answer = await request.confirmNoRestore?.(question);
+    // A script must be able to repeat a restore, so it gets only a warning for that.
+    if (!(answer ?? staysInRange)) refuseUnknownEpoch(sinceMs, Math.max(knownEpoch, replacedEpoch));
+    isEpochKnown = answer === true;
     // An old server may have run unnoticed while the question was open.
     await servers.check();
     stoppedAtMs = performance.now();
   }
   const safeAtMs = stoppedAtMs + (waits && hasClients ? longestTimeoutMs(source, options) : 0);
-  // The age of a copy's source says nothing about the cluster that the copy replaces.
-  const epoch = restoreEpochOver(knownEpoch, replacedEpoch, nowMs, isSameWeek && !copy);
   const history = hexOf(randomId(HISTORY_ID_BYTES));
   const parent = copy ? undefined : source.history;
   await target.prepare(bootstrapRestoredData(state, { history, parent, epoch, highestId }, options, keepsSessions));
@@ -170,6 +177,7 @@ async function prepare(
       ...warningsOf(source, options, {
         epoch,
         isEpochKnown,
+        staysInRange,
         isCopy: copy,
         levels: [sourceLevel, state.rules.level],
         unreached: hasClients && kind !== 'zookeeper' ? servers.unreached : [],

@@ -1,6 +1,6 @@
 import { PassThrough } from 'node:stream';
 import { afterEach, expect, it, vi } from 'vitest';
-import { confirmNoRestoreSince } from './confirm-no-restore.js';
+import { confirmNoRestore } from './confirm-no-restore.js';
 
 afterEach(() => void vi.restoreAllMocks().useRealTimers());
 
@@ -17,25 +17,25 @@ it.each([
   ['yes\n', false],
   ['not sure\n', false],
   ['\nno\n', false],
-  ['', false],
+  ['', undefined],
 ])('takes %j as a confirmation: %s', async (answer, expected) => {
   const { stdin, question } = terminal();
   stdin.end(answer);
-  expect(await confirmNoRestoreSince(0)).toBe(expected);
-  expect(question).toHaveBeenCalledWith(expect.stringContaining('after 1970-01-01T00:00:00.000Z'));
+  expect(await confirmNoRestore('Restored?')).toBe(expected);
+  expect(question).toHaveBeenCalledWith(expect.stringContaining('Restored?'));
 });
 
 it.each([{ input: false }, { output: false }])('does not ask with the terminals %o', async (sides) => {
   const { stdin, question } = terminal(sides);
   stdin.end('no\n');
-  expect(await confirmNoRestoreSince(0)).toBe(false);
+  expect(await confirmNoRestore('Restored?')).toBeUndefined();
   expect(question).not.toHaveBeenCalled();
 });
 
 it('gives up if nobody answers', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout'] });
   terminal();
-  const confirmed = confirmNoRestoreSince(0);
+  const confirmed = confirmNoRestore('Restored?');
   vi.runAllTimers();
-  expect(await confirmed).toBe(false);
+  expect(await confirmed).toBeUndefined();
 });

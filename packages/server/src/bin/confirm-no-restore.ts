@@ -1,15 +1,14 @@
 import { createInterface } from 'node:readline';
 
-/** A script may have a terminal at which nobody answers. It must then get the refusal. */
+/** A script may have a terminal at which nobody answers. It must then go on as without one. */
 const ANSWER_TIMEOUT_MS = 120_000;
 
-/** Asks the operator on a terminal. Resolves with true only for an explicit "no". */
-export async function confirmNoRestoreSince(timeMs: number): Promise<boolean> {
-  if (!process.stdin.isTTY || !process.stderr.isTTY) return false;
-  const time = new Date(timeMs).toISOString();
-  console.error(`Was this cluster restored or imported after ${time}, on any machine? If unsure, say yes. [yes/no]`);
+/** Asks on a terminal. Resolves with true for an explicit "no", and undefined without an answer. */
+export async function confirmNoRestore(question: string): Promise<boolean | undefined> {
+  if (!process.stdin.isTTY || !process.stderr.isTTY) return undefined;
+  console.error(`${question} If unsure, say yes. [yes/no]`);
   using lines = createInterface({ input: process.stdin });
   setTimeout(() => lines.close(), ANSWER_TIMEOUT_MS).unref();
   for await (const line of lines) return /^no?$/i.test(line.trim());
-  return false;
+  return undefined;
 }

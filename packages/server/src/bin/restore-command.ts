@@ -7,7 +7,7 @@ import { importZooKeeper, restore, type InteractiveRequest } from '../restore-se
 import { STANDARD_INPUT } from '../backup/frames.js';
 import { findSourceVia } from '../backup/restore/remote/fetch-source.js';
 import type { RestoreReport } from '../backup/restore/restore-types.js';
-import { confirmNoRestoreSince } from './confirm-no-restore.js';
+import { confirmNoRestore } from './confirm-no-restore.js';
 import { addOptionFlags, loadOptionsAndWarn } from './option-flags.js';
 
 interface Flags {
@@ -88,7 +88,7 @@ function addAction(command: Command, run: (options: ServerOptions, request: Requ
     // safe to interrupt at any point.
     for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => interrupt(command.name()));
     const request = { until, afterToken, afterEpoch, wait, copy, keepSessions, onProgress: console.error };
-    const report = await run(options, { ...request, confirmNoRestoreSince });
+    const report = await run(options, { ...request, confirmNoRestore });
     const nextSteps = nextStepsOf(report, options);
     if (json !== true) console.log(describe(report, nextSteps));
     else console.log(JSON.stringify({ ...report, nextSteps }, withZxidsAsText, 2));

@@ -87,6 +87,8 @@ export function warningsOf(
   found: {
     readonly epoch: number;
     readonly isEpochKnown: boolean;
+    /** True if the epoch is in the range of an earlier restore in the replaced directory. */
+    readonly staysInRange?: boolean;
     readonly isCopy: boolean;
     /** The feature levels of the source and of the restored cluster. */
     readonly levels: readonly [number, number];
@@ -122,8 +124,11 @@ export function warningsOf(
     );
   }
   if (!found.isEpochKnown) {
+    const condition = found.staysInRange
+      ? 'This directory held an earlier restore. If the cluster was restored on another machine after that one, or had constant elections'
+      : 'If the cluster was restored after this data was written';
     warnings.push(
-      'If the cluster was restored after this data was written, fencing tokens may repeat or go back. ' +
+      `${condition}, fencing tokens may repeat or go back. ` +
         'In that case, restore again with --after-epoch and the epoch that the last restore printed, ' +
         'or with --after-token and the greatest fencing token in use.',
     );
