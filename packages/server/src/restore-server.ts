@@ -121,10 +121,7 @@ async function prepare(
   const { state, kind, path, highestId, keepsSessions } = source;
   const sourceLevel = state.rules.level;
   const { appliedZxid, lastWriteMs: timeMs, sessionCount } = state;
-  // A block with a member list has no time.
-  const lastWrite = `Its last write, apart from membership changes, was at ${new Date(timeMs).toISOString()}`;
-  onProgress?.(`Read ${path} up to ${formatZxid(appliedZxid)}. ${lastWrite}.`);
-  if (source.isUntilIdle) onProgress?.('warning: --until has no effect, because the source has no later write.');
+  reportSource(source, onProgress);
 
   const { epochMax: replacedEpoch } = await target.past();
   // A copy restored into a new directory has never had clients, so there are no sessions to wait
@@ -142,10 +139,7 @@ async function prepare(
   // takes over the sessions of an ensemble that served until a moment ago.
   let isEpochKnown = copy || afterEpoch !== undefined || (isSameWeek && !staysInRange);
   if (!isEpochKnown && waits) {
-    const question = staysInRange
-      ? 'This directory holds an earlier restore. After that one, was the cluster restored on another machine, or did it have constant elections?'
-      : `Was this cluster restored or imported after ${new Date(sinceMs).toISOString()}, on any machine?`;
-    const answer = await request.confirmNoRestore?.(question);
+    const answer = await request.confirmNoRestore?.(questionOf(staysInRange, sinceMs));
     // A script must be able to repeat a restore, so it gets only a warning for that.
     if (!(answer ?? staysInRange)) refuseUnknownEpoch(sinceMs, Math.max(knownEpoch, replacedEpoch));
     isEpochKnown = answer === true;
@@ -185,6 +179,19 @@ async function prepare(
       ...(await ownerWarnings(target.folder)),
     ],
   };
+}
+
+function reportSource({ path, state, isUntilIdle }: Source, onProgress: RestoreRequest['onProgress']): void {
+  // A block with a member list has no time.
+  const lastWrite = `Its last write, apart from membership changes, was at ${new Date(state.lastWriteMs).toISOString()}`;
+  onProgress?.(`Read ${path} up to ${formatZxid(state.appliedZxid)}. ${lastWrite}.`);
+  if (isUntilIdle) onProgress?.('warning: --until has no effect, because the source has no later write.');
+}
+
+function questionOf(staysInRange: boolean, sinceMs: number): string {
+  return staysInRange
+    ? 'This directory holds an earlier restore. After that one, was the cluster restored on another machine, or did it have constant elections?'
+    : `Was this cluster restored or imported after ${new Date(sinceMs).toISOString()}, on any machine?`;
 }
 
 function longestTimeoutMs({ state, maxSessionTimeoutMs }: Source, { timing }: ServerOptions): number {
