@@ -63,6 +63,20 @@ afterEach(() => void vi.useRealTimers().unstubAllEnvs());
 afterAll(() => cleanup[Symbol.asyncDispose]());
 
 describe('an installation', () => {
+  it("stops retrying slow refusals before the Job's deadline", async () => {
+    vi.useFakeTimers({ toFake: ['performance'] });
+    const serve = store.serve.bind(store);
+    let refusals = 0;
+    vi.spyOn(store, 'serve').mockImplementation(async (request, response) => {
+      if (request.method === 'GET') return serve(request, response);
+      refusals++;
+      vi.advanceTimersByTime(30_000);
+      response.writeHead(500).end(JSON.stringify({ message: 'failed calling webhook "slow": timeout' }));
+    });
+    await expect(hook()).rejects.toThrow('failed calling webhook');
+    expect(refusals).toBe(4);
+  });
+
   it("creates both Secrets, and leaves the CA's key nowhere else", async () => {
     const scratch = await temporaryDirectory(cleanup);
     vi.stubEnv('TMPDIR', scratch);

@@ -7,6 +7,7 @@ import { createClient } from '@zkl/client-sdk';
 import type { CreateServerOptions } from '@zkl/server';
 import { afterAll, afterEach, describe, expect, it } from 'vitest';
 import { PEER_MAGIC } from '../../packages/server/src/peer/frames/peer-magic.js';
+import { zkl } from '../cli/run-zkl.js';
 import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import { type Cluster, planCluster } from '../support/cluster.js';
 import { PATIENCE_MS, until } from '../support/until.js';
@@ -149,8 +150,10 @@ describe('TLS between servers', () => {
     expect(cluster.log.messages('certificate_invalid')).toEqual([expect.stringContaining('not signed by any CA')]);
     expect(cluster.log.messages('reload_failed')).toEqual([expect.stringContaining('and not 127.0.0.1')]);
     const caFiles = await fileWith(`${await readFile(caFile, 'utf8')}${await readFile(other.caFile, 'utf8')}`);
-    await using client = createClient({ endpoints: [cluster.members[1]!], discover: false, tls: { caFile: caFiles } });
-    expect((await client.cluster.status()).security).toMatchObject({ certificateRefused: true });
+    const words = ['status', '--check', '--endpoints', cluster.members[1]!, '--ca-file', caFiles];
+    const { code, stdout, stderr } = await zkl(words, { timeoutMs: PATIENCE_MS });
+    expect(stdout + stderr).toContain('server 1: peers will refuse the certificate');
+    expect(code).toBe(1);
   });
 
   it('a snapshot is transferred over a peer connection with TLS', async () => {

@@ -64,7 +64,7 @@ export const PROBLEMS = {
   ),
   ZklClockSkew: warning('Synchronize the clocks of all servers, for example with NTP. No restart is needed.'),
   ZklCertificateEnds: warning(
-    'Renew the certificate, and replace its files: the server reloads them within 10 s. If zkl issued it, run `zkl cert cluster --renew` in the directory where you created it, or for the certificate of a single server see `zkl help cert server`. If a CA expires, replace that CA.',
+    'Renew the certificate, and replace its files: the server reloads them within 10 s. If zkl issued it, run `zkl cert cluster --renew` in the directory where you created it, or for the certificate of a single server see `zkl help cert server`. If a CA expires, replace that CA. If peers will refuse it, `zkl-server config check` says why.',
   ),
   ZklReloadFailed: warning(
     'Correct the files that the event reload_failed in the log of that server names. It reloads them within 10 s. Do not restart it before that, because it may not start.',
