@@ -17,6 +17,13 @@ it("returns a session's last report for 10 s, and only about the given holders",
   expect(reports.find([1n], [7n])).toEqual([]);
 });
 
+it('ignores a wait for a path that the caller may not read', () => {
+  const reports = new WaitReports();
+  const waits = ['/mine', '/theirs'].map((path) => ({ path, tokens: [7n] }));
+  reports.set(1n, waits, (path) => path !== '/theirs');
+  expect(reports.find([1n], [7n])).toMatchObject([{ path: '/mine' }]);
+});
+
 it('limits a report, their total, and a response', () => {
   const reports = new WaitReports();
   const sessions = Array.from({ length: 256 }, (_, at) => BigInt(at));

@@ -16,13 +16,16 @@ export class WaitReports {
   readonly #reports = new Map<bigint, { readonly waits: Waits; readonly size: number; readonly atMs: number }>();
   #size = 0;
 
-  set(sessionId: bigint, waits: Waits): Failure | undefined {
+  /** @param mayRead - Without it, a caller could tie the locks of others into a cycle. */
+  set(sessionId: bigint, waits: Waits, mayRead: (path: string) => boolean = () => true): Failure | undefined {
     const size = waits.reduce((sum, { path, tokens }) => sum + waitSizeOf(path, tokens.length), 0);
     if (size > WAIT_REPORT.sizeMax) return badArguments(`waits must have at most ${WAIT_REPORT.sizeMax} units.`);
     this.#expire();
     this.#delete(sessionId);
     if (this.#size + size > TOTAL_SIZE_MAX) return rejected('THROTTLED');
-    if (size > 0) this.#reports.set(sessionId, { waits, size, atMs: performance.now() });
+    // A message may carry unknown fields of any size.
+    const known = waits.filter(({ path }) => mayRead(path)).map(({ path, tokens }) => ({ path, tokens }));
+    if (size > 0) this.#reports.set(sessionId, { waits: known, size, atMs: performance.now() });
     this.#size += size;
     return undefined;
   }
