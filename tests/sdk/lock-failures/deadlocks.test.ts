@@ -164,6 +164,19 @@ it('queued tasks, chains, and a semaphore with a working holder are no deadlock'
     expect([await scene.deadlocks(), scene.logged]).toEqual([[], []]);
   }));
 
+it('a call for its own permit with a timeout is not awaited, and so is no deadlock', { tags: 'slow' }, () =>
+  play(async (scene) => {
+    const { signal } = scene.stop;
+    const followUp: Step = (client, fn) => {
+      withPermit(client, '/one', 1, () => undefined, { signal, timeoutMs: 60_000 }).catch(() => undefined);
+      return fn();
+    };
+    scene.start(0, permit('/one', 1), followUp);
+    await sleep(REPORTED_MS + 4_000);
+    expect([await scene.deadlocks(), scene.logged]).toEqual([[], []]);
+  }),
+);
+
 it('a cancellation ends a deadlock if the holder passes its signal on', () =>
   play(async (scene) => {
     const client = scene.client(0);

@@ -70,8 +70,7 @@ export function findCycles<Lock extends Queue>(locks: readonly Lock[]): Lock[][]
   return stronglyConnected<Vertex>(contended, (vertex) => edges.get(vertex) ?? []).flatMap((component) => {
     const group = component.filter(isLock);
     const holders = component.filter((vertex) => !isLock(vertex));
-    // A session that only queues behind itself is a process with several tasks. A function may only
-    // wait for its own lock with a timeout, which says that it does not await the call.
+    // A session that only queues behind itself is a process with several tasks.
     const isCycle =
       group.length > 1
         ? holders.length > 1

@@ -69,7 +69,9 @@ export async function withHolding<T>(
     throw badArguments(`Invalid data: ${describeValue(data)}`, 'Pass a string', path);
   const parentPath = path + kind.suffix;
   const { weight = 1 } = kind;
-  if (enclosingTasks().reduce((sum, task) => sum + (task.blocks?.(client, parentPath) ?? 0), weight) > kind.permits) {
+  const needed = enclosingTasks().reduce((sum, task) => sum + (task.blocks?.(client, parentPath) ?? 0), weight);
+  const waitsForItself = needed > kind.permits;
+  if (waitsForItself) {
     // A read of the queue would race with the release.
     if (ifAvailable) return undefined;
     if (options.timeoutMs === undefined) throw nestedError(kind, path);
@@ -78,7 +80,9 @@ export async function withHolding<T>(
   const { signal, timeoutMs = ifAvailable ? requestMs : undefined } = options;
   const use = new SessionUse(client, options);
   try {
-    const held = await acquire(kind, client, use, { path, data, ifAvailable, preemption }, { signal, timeoutMs });
+    // With its timeout, a call that waits for itself has said that nobody awaits it.
+    const wait = waitsForItself ? undefined : trackNestedWait(client, path);
+    const held = await acquire(kind, wait, use, { path, data, ifAvailable, preemption }, { signal, timeoutMs });
     if (held === undefined) return undefined;
     const blocks = (via: object, at: string): number =>
       via === client && at === parentPath && held.ended === undefined ? weight : 0;
@@ -105,13 +109,13 @@ export async function withHolding<T>(
 
 async function acquire(
   kind: Holdable,
-  client: object,
+  nestedWait: Disposable | undefined,
   use: SessionUse,
   request: Request,
   options: AcquireOptions,
 ): Promise<SessionHolding | undefined> {
+  using _ = nestedWait;
   using limit = waitLimitOf(kind.call, request.path, options, use);
-  using _ = trackNestedWait(client, request.path);
   const { signal } = limit;
   return await use.retry(signal, async (session) => {
     const held = await kind.take(session, request, signal);
