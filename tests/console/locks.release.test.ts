@@ -33,8 +33,8 @@ describe.skipIf(!hasChromium)('the pages of locks and sessions', () => {
     await new Lock(b, '/locks/ledger').acquire();
     await waitInQueue(a, '/locks/ledger');
     const { acquired } = await waitInQueue(b, '/locks/invoices');
-    const row = page.locator('.lock', { hasText: '/locks/invoices' });
-    await row.getByText('Deadlock? Its holder waits for /locks/ledger').waitFor();
+    const row = page.locator('.lock', { hasText: 'Deadlock? Its holder waits for /locks/ledger' });
+    await row.filter({ hasText: '/locks/invoices' }).waitFor();
     expect(await row.getByRole('list', { name: 'Holders' }).innerText()).toMatch(
       new RegExp(`billing-1.*fencing token ${held.token}`, 's'),
     );
