@@ -1,5 +1,6 @@
+import { restoreServer } from '@zkl/server';
 import { describe, expect, it } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import { expectAccessible, expectNoOverflow, hasChromium, screenshot, useChromium } from './harness.js';
 import { button, expectText, row, setHidden, startConsole, treeRow, untilWatching } from './tree-support.js';
 import { createAll, createChildren } from './znodes.js';
@@ -103,6 +104,26 @@ describe.skipIf(!hasChromium)("the console's changes page", () => {
     expect(await row(page, /first|second|third/).count()).toBe(3);
     await screenshot(page, 'changes-kept');
     await expectNoOverflow(page, 'changes-kept');
+  });
+
+  it('the changes page reports a restore that happened while it was not shown, and follows it', async () => {
+    await using cleanup = new Cleanup();
+    const dataFolder = await temporaryDirectory(cleanup);
+    const { baseUrl, client, server } = await startConsole(cleanup, { dataFolder });
+    await client.create('/a');
+    const page = await open(baseUrl, '#/changes');
+    await untilWatching(page, client, '/a');
+    await page.getByRole('link', { name: 'Tree' }).click();
+    await treeRow(page, 'a').waitFor();
+    const { port } = server.address;
+    await server.stop();
+    await restoreServer({ from: dataFolder, dataFolder, port, wait: false });
+    const next = await startConsole(cleanup, { dataFolder, port });
+    await next.client.create('/new');
+    await treeRow(page, 'new').waitFor();
+    await page.goBack();
+    await row(page, 'data was replaced').waitFor();
+    await untilWatching(page, next.client, '/new');
   });
 
   it('the page reports a cluster that has started empty, and shows it after a reload', async () => {
