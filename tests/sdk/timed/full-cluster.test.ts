@@ -10,6 +10,16 @@ async function fill(client: Client): Promise<void> {
     while (await client.create('/filler-', new Uint8Array(bytes), { sequential: true }).catch(() => false));
 }
 
+it('runOnce records each slot that it runs under a quota on the number of znodes', async ({ admin }) => {
+  await admin.create('/run-once');
+  await admin.setQuota('/run-once', { countHard: 9 });
+  const job = vi.fn();
+  let slot = 0;
+  while (await runOnce(admin, 'job', slot, job, KEEP).catch(() => false)) slot += 1;
+  expect(slot).toBeGreaterThan(0);
+  expect(job).toHaveBeenCalledTimes(slot);
+});
+
 it('runOnce records a slot that began before the cluster was full, and refuses the next', async ({ admin }) => {
   const [slot, job] = ['ü'.repeat(400), vi.fn()];
   expect(await runOnce(admin, 'job', slot, () => fill(admin), KEEP)).toMatchObject({ ran: true });

@@ -117,6 +117,7 @@ export async function runOnce<T>(
       const outcome = await work.call(() => fn(work.argument({ token: held.token })));
       if (outcome.kind !== 'succeeded') throw outcome.kind === 'interrupted' ? outcome.reason : outcome.error;
       work.awaitRecord('success');
+      held.expectDeletion();
       await handOver(session, done, () => record(session, entry, done, ttlMs), { origin: work.origin });
       isRecorded = true;
       return { ran: true, value: outcome.value };
@@ -202,11 +203,12 @@ async function isDone(session: Session, done: string, signal: AbortSignal): Prom
 
 /**
  * Records the success. The write is sent on the session and is conditional on our queue entry, so
- * it fails if another process may hold the lock.
+ * it fails if another process may hold the lock. It deletes the entry, whose place in a quota the
+ * record takes.
  */
 async function record(session: Session, { path, czxid }: OwnZnode, done: string, ttlMs: number): Promise<void> {
   const { branch } = await withParent(session, done, () => {
-    const recording = session.transaction().when(path, { czxid }).set(path, null);
+    const recording = session.transaction().when(path, { czxid }).delete(path);
     return recording.create(done, String(czxid), { mode: 'ttl', ttlMs }).otherwise().commit(RECIPE_CALL_OPTIONS);
   }).catch(failAs('runOnce'));
   if (branch === 'else') throw lostError(path);

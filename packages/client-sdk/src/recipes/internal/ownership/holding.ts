@@ -167,6 +167,13 @@ export class SessionHolding extends SignalCarrier implements Holding, Ownership 
     this.#hasBackgroundWork = this.ended === undefined;
   }
 
+  /** From now on, the deletion of the znode is not reported as a loss. */
+  expectDeletion(): void {
+    clearTimeout(this.#followTimer);
+    this.#stopFollowing?.();
+    this.#stopFollowing = undefined;
+  }
+
   release(): Promise<void> {
     return (this.#released ??= this.#release({ isRelease: true }));
   }
@@ -239,8 +246,7 @@ export class SessionHolding extends SignalCarrier implements Holding, Ownership 
     this.#onEnd?.(reason);
     this.#leaveStop?.();
     this.#leaveSession?.();
-    clearTimeout(this.#followTimer);
-    this.#stopFollowing?.();
+    this.expectDeletion();
     this.abort(reason);
     if (reason !== RELEASED_REASON) this.#leaveDrain?.();
   }
