@@ -1,6 +1,4 @@
-import { isZklError } from '@zkl/client-sdk';
-import { Lock, type Holding } from '@zkl/client-sdk/recipes/lock';
-import { ReadWriteLock } from '@zkl/client-sdk/recipes/read-write-lock';
+import { isZklError, Lock, ReadWriteLock, type Holding } from '@zkl/client-sdk';
 import { joinSignals } from '@zkl/client-sdk/internal/signals';
 import { escapeName } from '../../output/format-value.js';
 import { CommandError, EXIT_OK, UsageError } from '../../output/explain-error.js';
