@@ -222,7 +222,7 @@ describe('`apply` of a directory that git ignores', () => {
     return join(directory, 'out/app');
   }
 
-  test.for(['out', '/out/app/', '*'])('by the rule %s stores it', async (rule) => {
+  test.for(['out', '/out/app/', '*', 'out/app/*'])('by the rule %s stores it', async (rule) => {
     const root = site.newPath();
     expect((await site.run(['apply', await built(`${rule}\n`, {}), root])).code).toBe(0);
     expect(await site.dump(root)).toEqual({ '.': null, a: '1' });
@@ -231,10 +231,19 @@ describe('`apply` of a directory that git ignores', () => {
   test.for([
     ['its own', 'out\n', { 'out/app/.gitignore': '/b.key\n' }],
     ["the repository's", 'out\r\n*.key\r\n', {}],
+    ['anchored', 'out\n/out/app/b.key\n', {}],
+    ['deep', 'out/*\n**/b.key\n', {}],
+    ['further', 'out/**\n*.key\n', {}],
   ] as const)('refuses a file that %s rules ignore', async ([, rules, files]) => {
     const directory = await built(rules, { ...files, 'out/app/b.key': 'secret' });
     expect(await site.run(['apply', directory, site.newPath()])).toMatchObject(failure(2, 'ignores 1 file (b.key)'));
   });
+});
+
+test('`apply` refuses a file that a nested repository ignores', async () => {
+  const directory = await site.files({ 'shared/.gitignore': '*.key\n', 'shared/b.key': 'secret' });
+  for (const each of [directory, join(directory, 'shared')]) execFileSync('git', ['init', '-q', each]);
+  expect(await site.run(['apply', directory, site.newPath()])).toMatchObject(failure(2, '(shared/b.key)'));
 });
 
 test('without git, `apply` refuses only a directory in a working tree', { tags: 'symlinks' }, async () => {

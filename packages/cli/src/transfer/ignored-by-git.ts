@@ -1,8 +1,8 @@
 import { existsSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname, join, relative, sep } from 'node:path';
 import { findWorkTree, runGit } from '../base/run-git.js';
 
-const LIST = ['ls-files', '-z', '--others', '--ignored', '--exclude-standard'];
+const IGNORED = ['ls-files', '-z', '--others', '--ignored', '--exclude-standard'];
 /** A line of a `.gitignore` that matches a name at any depth, such as `*.key`, but not `*`. */
 const NAME_PATTERN = /^(?!#|\*+\/?$)[^/\r\n]+\/?$/gm;
 
@@ -14,15 +14,26 @@ const NAME_PATTERN = /^(?!#|\*+\/?$)[^/\r\n]+\/?$/gm;
  */
 export function ignoredByGit(directory: string): ReadonlySet<string> | undefined {
   const top = findWorkTree(directory);
-  // Git applies no rule below an ignored directory, unless that is the top of the working tree.
-  // The index then describes other files, which `--cached` keeps from hiding these.
   const isIgnored = top !== undefined && top !== directory && runGit(directory, 'check-ignore', '-q', '.').status === 0;
-  const { status, stdout } = isIgnored
-    ? runGit(directory, '--work-tree=.', ...LIST, '--cached', ...inheritedRules(directory, top))
-    : runGit(directory, ...LIST, '--directory');
-  if (status !== 0) return top === undefined ? new Set() : undefined;
-  const names = stdout.split('\0').slice(0, -1);
+  const names = isIgnored ? ignoredBelow(directory, top) : list(directory, ...IGNORED, '--directory');
+  if (names === undefined) return top === undefined ? new Set() : undefined;
   return new Set(names.map((name) => (name === './' ? '' : `/${name.replace(/\/$/, '')}`)));
+}
+
+/** Git applies no rule below an ignored directory, so that and its ancestors are included again. */
+function ignoredBelow(directory: string, top: string): string[] | undefined {
+  const ancestors = relative(top, directory).split(sep);
+  const included = ancestors.map((_, at) => `--exclude=!/${'*/'.repeat(at + 1)}`);
+  const names = list(directory, ...IGNORED, ...included);
+  if (names === undefined || names.length !== list(directory, 'ls-files', '-z', '--others')?.length) return names;
+  // A rule such as `dist/*` matches every file, but not if the directory is the top of the working
+  // tree. The index then describes other files, which `--cached` keeps from hiding these.
+  return list(directory, '--work-tree=.', ...IGNORED, '--cached', ...inheritedRules(directory, top));
+}
+
+function list(directory: string, ...words: readonly string[]): string[] | undefined {
+  const { status, stdout } = runGit(directory, ...words);
+  return status === 0 ? stdout.split('\0').slice(0, -1) : undefined;
 }
 
 function inheritedRules(directory: string, top: string): string[] {

@@ -70,7 +70,7 @@ class DirectoryReader {
   readonly #typed: string;
   readonly #real: string;
   readonly #options: ReadDirectoryOptions;
-  readonly #gitIgnored: ReadonlySet<string>;
+  readonly #gitIgnored = new Set<string>();
 
   constructor(directory: string, options: ReadDirectoryOptions) {
     this.#typed = directory;
@@ -81,10 +81,8 @@ class DirectoryReader {
     const volume = join(directory, KUBERNETES_DATA);
     const real = this.#attempt('', () => realpathSync(directory));
     this.#real = existsSync(volume) ? this.#resolve(volume, `/${KUBERNETES_DATA}`, real) : real;
-    const ignored = this.#attempt('', () => ignoredByGit(real));
     // A volume is no part of the working tree in which it is mounted.
-    if (ignored === undefined && !existsSync(volume)) options.onRemark('gitFailed', directory);
-    this.#gitIgnored = ignored ?? new Set();
+    if (!this.#askGit(real, '') && !existsSync(volume)) options.onRemark('gitFailed', directory);
   }
 
   entries(): Generator<Entry> {
@@ -94,6 +92,9 @@ class DirectoryReader {
   /** @param parents - The real paths of the directories that are being read, to detect cycles. */
   *#directory(real: string, path: string, parents: readonly string[]): Generator<Entry> {
     if (parents.includes(real)) throw this.#invalid(path, 'a symbolic link to its own ancestor', 'Remove the link.');
+    // Git does not look into a submodule or another nested repository.
+    if (path !== '' && existsSync(join(real, '.git')) && !this.#askGit(real, path))
+      this.#options.onRemark('gitFailed', path.slice(1));
     const listing = this.#attempt(path, () => opendirSync(real));
     let data: Uint8Array | undefined;
     try {
@@ -168,6 +169,13 @@ class DirectoryReader {
     const target = file.slice(this.#real.length).replaceAll(sep, '/');
     if (this.#isGitIgnored(path) || this.#isGitIgnored(target)) onRemark('gitIgnored', path.slice(1));
     return data;
+  }
+
+  /** Records what git ignores in a directory. Returns false if git fails in a working tree. */
+  #askGit(real: string, path: string): boolean {
+    const ignored = this.#attempt(path, () => ignoredByGit(real));
+    for (const name of ignored ?? []) this.#gitIgnored.add(path + name);
+    return ignored !== undefined;
   }
 
   #isGitIgnored(path: string): boolean {
