@@ -22,7 +22,8 @@ const PROGRAM = `for (const name of ${JSON.stringify(SIGNALS)}) process.on(name,
   console.log('started');`;
 
 function start(command: string, args: readonly string[], env: NodeJS.ProcessEnv = {}) {
-  const child = spawn(command, args, { env: { ...startZkl.commandLine([]).options.env, ...env } });
+  // Detached, so that it does not share the terminal of the test run.
+  const child = spawn(command, args, { detached: true, env: { ...startZkl.commandLine([]).options.env, ...env } });
   onTestFinished(() => void child.kill('SIGKILL'));
   const printed = { stdout: '', stderr: '' };
   for (const name of ['stdout', 'stderr'] as const) child[name].on('data', (text) => (printed[name] += String(text)));
@@ -59,17 +60,20 @@ describe.skipIf(process.platform !== 'linux')('signals', () => {
     expect(printed).toEqual({ stdout: expect.stringContaining('/after') as string, stderr: '' });
   });
 
-  test.for(['', '< /dev/null', '< /dev/null > /dev/null'])('of a closed terminal end `watch %s`', async (streams) => {
-    const [path, lock] = [await site.tree({}), site.newPath()];
-    const zkl = `'${process.execPath}' '${startZkl.commandLine([]).args[0]}' --endpoints ${site.endpoint}`;
-    const line = `echo $$; exec ${zkl} watch ${path} -- ${zkl} lock ${lock} ${streams}`;
-    const { child, printed } = start('script', ['-qfc', line, '/dev/null'], { SHELL: '/bin/sh' });
-    const isHeld = async () => ((await site.client.exists(lock))?.numChildren ?? 0) > 0;
-    await until('the job', isHeld);
-    const commandLine = `/proc/${parseInt(printed.stdout)}/cmdline`;
-    child.kill('SIGKILL');
-    await until('the end of zkl', async () => (await readFile(commandLine, 'utf8').catch(() => '')) === '');
-  });
+  test.for(['', '< /dev/null', '< /dev/null > /dev/null', '< /dev/null > /dev/null 2>&1'])(
+    'of a closed terminal end `watch %s`',
+    async (streams) => {
+      const [path, lock] = [await site.tree({}), site.newPath()];
+      const zkl = `'${process.execPath}' '${startZkl.commandLine([]).args[0]}' --endpoints ${site.endpoint}`;
+      const line = `echo $$; exec ${zkl} watch ${path} -- ${zkl} lock ${lock} ${streams}`;
+      const { child, printed } = start('script', ['-qfc', line, '/dev/null'], { SHELL: '/bin/sh' });
+      const isHeld = async () => ((await site.client.exists(lock))?.numChildren ?? 0) > 0;
+      await until('the job', isHeld);
+      const commandLine = `/proc/${parseInt(printed.stdout)}/cmdline`;
+      child.kill('SIGKILL');
+      await until('the end of zkl', async () => (await readFile(commandLine, 'utf8').catch(() => '')) === '');
+    },
+  );
 
   test('open no debugger in zkl-server', async () => {
     const program = fileURLToPath(await freshProgram('packages/server/src/bin/launch.ts'));

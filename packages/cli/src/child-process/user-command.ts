@@ -5,7 +5,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { redactText, programOf } from '@zkl/client-sdk/internal/tools';
 import type { Output } from '../output/output.js';
 import { CommandError, EXIT_FAILED } from '../output/explain-error.js';
-import { PROGRAM_SIGNALS } from '../framework/program-signals.js';
+import { hasTerminal, PROGRAM_SIGNALS, TERMINAL_VARIABLE } from '../framework/program-signals.js';
 import type { TerminationSignals } from '../framework/termination-signals.js';
 import { type CommandEnd, GuardedCommand } from './guarded-command.js';
 import { send } from './kill-process-tree.js';
@@ -145,7 +145,7 @@ function start(
         isAside ? 'pipe' : output.json ? 2 : 'inherit',
         isAside ? 'pipe' : 'inherit',
       ],
-      env: { ...process.env, ...variables },
+      env: { ...process.env, ...variables, [TERMINAL_VARIABLE]: hasTerminal ? '1' : undefined },
       detached: hasGroup,
     });
     const { stdin, stdout, stderr } = command.child;

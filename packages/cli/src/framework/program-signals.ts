@@ -1,7 +1,21 @@
+import { closeSync, constants, openSync } from 'node:fs';
 import { isatty } from 'node:tty';
 
+/** Tells a `zkl` within a job, which has no controlling terminal, that the outer one has one. */
+export const TERMINAL_VARIABLE = '_ZKL_HAS_TERMINAL';
+
 /** A terminal that has been closed no longer looks like one, so this is decided at the start. */
-const hasTerminal = [0, 1, 2].some((descriptor) => isatty(descriptor));
+export const hasTerminal: boolean =
+  TERMINAL_VARIABLE in process.env || [0, 1, 2].some((descriptor) => isatty(descriptor)) || hasControllingTerminal();
+
+function hasControllingTerminal(): boolean {
+  try {
+    closeSync(openSync('/dev/tty', constants.O_RDONLY | constants.O_NONBLOCK));
+    return true;
+  } catch {
+    return false;
+  }
+}
 
 /**
  * The signals that ask a user's program to reopen its logs or to reload, and that `zkl` only passes
