@@ -206,6 +206,7 @@ describe.for(['import', 'cp', 'mv'])('`%s` over an existing subtree', (command) 
     expect((await site.run(await transfer(await site.tree({ [name]: later }), root))).code).toBe(0);
     const words = await transfer(await site.tree({ [name]: earlier, host: 'b' }), root);
     const note = { code: 0, stderr: expect.stringContaining('Kept the later job record or fencing token') as string };
+    if (command === 'mv') return expectRefused(root, words, 'REWIND_REFUSED', '--force');
     expect(await site.run([...words, '--dry-run'])).toMatchObject(note);
     expect(await site.run(words)).toMatchObject(note);
     expect(await site.dump(root)).toEqual({ '.': null, [name]: later, host: 'b' });
@@ -228,11 +229,12 @@ describe.for(['import', 'cp', 'mv'])('`%s` over an existing subtree', (command) 
     expect(await site.dump(root)).toEqual({ '.': null, [name]: next });
   });
 
-  test('keeps refusing the holder of a small token', async () => {
+  test('keeps a small token and its value, and refuses an earlier holder', async () => {
     const root = await site.tree({ last: '0' });
     await fencedSet(client, `${root}/last`, '2', 2n);
     const words = await transfer(await site.tree({ last: '1', 'last/token': '1' }), root);
-    expect((await site.run(words)).code).toBe(0);
+    expect((await site.run(words)).code).toBe(command === 'mv' ? 1 : 0);
+    expect(await site.dump(root)).toMatchObject({ last: '2' });
     await expect(fencedGet(client, `${root}/last`, 1n)).rejects.toMatchObject({ code: 'BAD_VERSION' });
   });
 
@@ -275,7 +277,8 @@ describe('a queue item that the export lacks, or has with another value,', () =>
   test.for(['enqueue', 'mv', 'cp', 'import'])('stays if `%s` has created it', async (how) => {
     const first = await withMail('later');
     const root = how === 'enqueue' ? first : site.newPath();
-    if (how !== 'enqueue') await site.run(how === 'import' ? await importOf(first, root) : [how, first, root]);
+    if (how !== 'enqueue')
+      await site.run(how === 'import' ? (await importOf(first, root)).slice(0, -1) : [how, first, root]);
     const { code, stderr } = await site.run(await importOf(await site.tree({ host: 'b' }), root));
     expect([code, stderr]).toEqual([0, expect.stringContaining('delivered again')]);
     expect(await site.dump(root)).toMatchObject({ host: 'b', [item]: 'later' });
@@ -285,6 +288,27 @@ describe('a queue item that the export lacks, or has with another value,', () =>
     expect(codes).toEqual([4, 0, 0]);
     const after = await site.dump(root);
     expect([after[item], Object.values(after)]).toEqual(['later', expect.arrayContaining(['earlier'])]);
+  });
+
+  test('follows the export in a standby, also beside an item that was there before', async () => {
+    const copy = await site.tree({ host: 'a' });
+    await client.put(`${copy}/mails/items/item-0000000007`, 'before');
+    for (const mail of ['first', 'second', undefined]) {
+      const live = mail === undefined ? await site.tree({ host: 'a' }) : await withMail(mail);
+      expect((await site.run(await importOf(live, copy))).code).toBe(0);
+      const { [item]: copied, ...others } = await site.dump(copy);
+      expect([copied, Object.values(others).filter(Boolean)]).toEqual([mail, ['a', 'before']]);
+    }
+  });
+
+  test.for(['producer', 'consumer'])('stays in a standby that a %s has begun to use', async (user) => {
+    const root = site.newPath();
+    await site.run(await importOf(await withMail('waiting'), root));
+    await using session = await client.session();
+    const queue = new Queue(session, `${root}/mails`);
+    await (user === 'producer' ? queue.put('new') : queue.take());
+    expect((await site.run(await importOf(await site.tree({ host: 'b' }), root))).code).toBe(0);
+    expect(await site.dump(root)).toMatchObject({ host: 'b', [item]: 'waiting' });
   });
 
   test('does not make an unrelated export look like the right one', async () => {

@@ -25,6 +25,7 @@ export type {
 } from './recipes/internal/znode-layout.js';
 export { IMPLICIT_CONTAINER } from './base/call-markers/implicit-container.js';
 export { holdsAssignment } from './recipes/partitions/znode-layout.js';
+export { isQueueItem } from './recipes/queue/znode-layout.js';
 export { isDoubtfulToken } from './recipes/fencing/znode-layout.js';
 export { isBareContainer } from './recipes/leader-election/znode-layout.js';
 export { listChanges, type ChangeListing, type PastChange } from './inspect/list-changes.js';

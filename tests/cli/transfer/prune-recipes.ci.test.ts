@@ -241,8 +241,7 @@ test('`export | import --prune` makes a copy equal again', async () => {
   await zkl.fencedSet(client, `${live}/last`, '1', await now());
   await follow();
 
-  // Pruning deletes no item.
-  for (const root of [live, copy]) await client.delete(`${root}/mails/items/item-0000000000`);
+  await client.delete(`${live}/mails/items/item-0000000000`);
   await schedules.resume('report');
   await client.deleteRecursive(`${live}/removed`);
   await client.delete(`${live}/db/token`);
@@ -250,7 +249,7 @@ test('`export | import --prune` makes a copy equal again', async () => {
   await follow();
 
   // The servers delete the containers of a queue that has become empty.
-  for (const root of [live, copy]) await client.deleteRecursive(`${root}/mails`);
+  await client.deleteRecursive(`${live}/mails`);
   await schedules.runNow('report');
   {
     await using _job = start('report');

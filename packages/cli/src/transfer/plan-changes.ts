@@ -25,6 +25,8 @@ export interface Step {
   readonly since: bigint;
   /** For a deletion by `mv`: the absolute path of the copy. The step fails if that is gone. */
   readonly copy?: string;
+  /** For `create`: the znode gets the mark of `copied-queue-items.ts`. */
+  readonly isCopiedItem?: boolean;
   /** For `advance`: the counter, and whether sequential names would clash without it. */
   readonly next?: number;
   readonly wouldCollide?: boolean;

@@ -25,6 +25,7 @@ export interface SourceTraits {
 export class PlanCheck {
   /** False once `finish` has found that the cluster cannot take `advance` steps. */
   canAdvance = true;
+  #hasCopiedItems = false;
   readonly #options: TransferOptions;
   readonly #source: SourceTraits;
   readonly #acls = new Examples();
@@ -45,7 +46,8 @@ export class PlanCheck {
     this.#source = source;
   }
 
-  add({ kind, path, wanted, current, wouldCollide, next = 0, copy }: Step): void {
+  add({ kind, path, wanted, current, wouldCollide, next = 0, copy, isCopiedItem = false }: Step): void {
+    this.#hasCopiedItems ||= isCopiedItem;
     if (next > SEQUENCE_MAX / 2) this.#exhausted.add(path);
     if (kind === 'advance') return (wouldCollide ? this.#collisions : this.#counters).add(path);
     if (wanted?.hasAcl && !current?.hasAcl) this.#acls.add(path);
@@ -101,7 +103,8 @@ export class PlanCheck {
         `The cleanup would delete the value of ${this.#madePersistent.describe('container')}, so the copy is persistent.`,
       );
     if (this.#ttls.count > 0) notes.push(`The TTL of ${this.#ttls.describe('znode')} starts again.`);
-    const needsLevel = this.#counters.count + this.#collisions.count + this.#longPaths.count > 0;
+    const needsLevel =
+      this.#hasCopiedItems || this.#counters.count + this.#collisions.count + this.#longPaths.count > 0;
     return needsLevel && (await featureLevel(context, root)) < LEVEL_NEEDED ? [...notes, ...this.#belowLevel()] : notes;
   }
 

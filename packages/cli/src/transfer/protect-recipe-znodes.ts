@@ -12,6 +12,7 @@ import {
   type UndoPolicy,
 } from '@zkl/client-sdk/internal/tools';
 import { callOptions, type Context } from '../framework/context.js';
+import { StandbyItems } from './copied-queue-items.js';
 import {
   Ancestors,
   type Entry,
@@ -48,9 +49,8 @@ export function isSetting(path: string, { data, mzxid }: Entry, parent: Entry | 
  * recognizes the znode. The marks are spooled, because a queue can have more items than fit into
  * memory.
  *
- * @param isExport - The source says which jobs there are, which a directory does not. Jobs that
- *   have never had an instance here are then not marked. Queue items always are: an export has no
- *   date, so an item that it lacks may be acknowledged, or may be newer and exist only here.
+ * @param isExport - The source says which items and jobs there are, which a directory does not.
+ *   The items of a standby are then not marked, nor are jobs that have never had an instance here.
  */
 export async function markRecipes(
   context: Context,
@@ -64,6 +64,7 @@ export async function markRecipes(
   /** The jobs that have had an instance. Each sets the znode `instances` when it registers. */
   const started = new Set<string>();
   const isCopy = (path: string): boolean => ofJobs.has(path) && !started.has(path) && !started.has(parentOf(path));
+  const standby = new StandbyItems(zxid);
   const tree = await spooled<Entry, Entry>(
     async (marks) => {
       const add = (path: string, recipe: string): void => {
@@ -81,6 +82,7 @@ export async function markRecipes(
         parent = entry.sequence && isRecipeParent(path, entry) ? path : undefined;
         // The value of an election's parent must not be cleared.
         if (parent !== undefined && entry.data?.length) add(parent, PARENT);
+        standby.add(path, entry);
         if (entry.wasSet && nameOf(path) === INSTANCES) started.add(parentOf(path));
         if (entry.ephemeral || isSetting(path, entry, currentParent)) return;
         for (const { recipe, layout } of RECIPES) {
@@ -97,8 +99,10 @@ export async function markRecipes(
       // A path keeps its first mark: `pairs` gives the others no znode.
       for (const [entry, mark] of pairs(snapshot, marks)) {
         if (entry === undefined) continue;
-        const isKept = mark !== undefined && !(isExport && isCopy(toAbsolute(root, entry.path)));
-        yield isKept ? { ...entry, recipe: mark.recipe } : entry;
+        const path = toAbsolute(root, entry.path);
+        if (mark === undefined || (isExport && isCopy(path))) yield entry;
+        else if (isExport && standby.has(path, entry)) yield { ...entry, isStandby: true };
+        else yield { ...entry, recipe: mark.recipe };
       }
     },
   );

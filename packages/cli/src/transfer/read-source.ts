@@ -5,6 +5,7 @@ import { CommandError, missingZnodeHint, UsageError } from '../output/explain-er
 import { hexZxid } from '../base/format-zxid.js';
 import { type Entry, toAbsolute } from './subtree-entry.js';
 import { Examples, progress } from './print-progress.js';
+import { isCopiedItem } from './copied-queue-items.js';
 import { findSkippedSequences } from './sequence-counters.js';
 import { readSnapshot, type Snapshot, type SnapshotOptions } from './read-live-subtree.js';
 
@@ -76,7 +77,9 @@ export class Source implements Iterable<Entry>, Disposable {
       if (entry.hasQuota) this.quotas.add(toAbsolute(root, entry.path));
       if (entry.hasAcl) this.acls.add(toAbsolute(root, entry.path));
       const position = this.count++;
-      const isQueue = this.#skippedSequences.get(position);
+      // The mark of a copied item is no counter, and says nothing about the next copy.
+      const isMarked = entry.sequence !== undefined && isCopiedItem(toAbsolute(root, entry.path), entry);
+      const isQueue = isMarked ? undefined : this.#skippedSequences.get(position);
       if (isQueue === false) this.omittedSequences?.add(toAbsolute(root, entry.path));
       const isCarried = this.omittedSequences ? isQueue === true : isQueue !== undefined;
       yield isCarried || entry.sequence === undefined ? entry : { ...entry, sequence: undefined };

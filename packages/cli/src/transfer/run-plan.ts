@@ -1,4 +1,5 @@
 import { type Client, isZklError } from '@zkl/client-sdk';
+import { isQueueItem } from '@zkl/client-sdk/internal/tools';
 import { answer, callOptions, type Context } from '../framework/context.js';
 import { CommandError, EXIT_FAILED, EXIT_OK, EXIT_UNKNOWN, explainError, NO_EFFECT } from '../output/explain-error.js';
 import type { JsonObject } from '../output/output.js';
@@ -29,6 +30,8 @@ export interface Job extends SourceTraits {
   /** Returns further fields of that result, once the plan has been carried out. */
   readonly details?: () => JsonObject;
   readonly destination: Snapshot;
+  /** The plan refreshes a copy, so the queue items that it creates get a mark. */
+  readonly isRefresh?: boolean;
   /** Returns the steps. It is called for each pass: to check, to write and to print. */
   readonly steps: () => Iterable<Step>;
   /** Called before the first write. Throws to refuse the plan, or returns notes for the user. */
@@ -68,7 +71,8 @@ export async function runPlan(context: Context, job: Job): Promise<number> {
       if (step.kind === 'advance' && !check.canAdvance) continue;
       if (isFirst && step.kind === 'create') yield* parents;
       isFirst = false;
-      yield step;
+      const isCopiedItem = job.isRefresh && check.canAdvance && step.kind === 'create' && isQueueItem(step.path);
+      yield isCopiedItem ? { ...step, isCopiedItem } : step;
     }
   }
   function* writes(): Generator<Step> {

@@ -29,6 +29,8 @@ export interface Entry {
   readonly wasSet?: boolean;
   /** Only after `markRecipes`: the recipe that seems to have written it. */
   readonly recipe?: string | undefined;
+  /** Only after `markRecipes`: a copied queue item that follows the export. */
+  readonly isStandby?: boolean;
   /** Only after `keepLaterState`: the destination's value stays. */
   readonly isSuperseded?: boolean;
 }

@@ -3,6 +3,7 @@ import { IMPLICIT_CONTAINER } from '@zkl/client-sdk/internal/tools';
 import { CommandError } from '../output/explain-error.js';
 import { hexZxid } from '../base/format-zxid.js';
 import { containerCopyOf } from './container-copy.js';
+import { COPY_MARK } from './copied-queue-items.js';
 import type { Step } from './plan-changes.js';
 
 /** The limits on one transaction, with room for its header. Comparisons count as operations. */
@@ -21,11 +22,11 @@ export class Batcher {
   #replacedBytes = 0;
 
   /** Adds a write, and returns true if it starts a new transaction. */
-  add({ path, wanted, current, copy = '', keepsNext: reserved = 0 }: Step): boolean {
+  add({ path, wanted, current, copy = '', isCopiedItem, keepsNext: reserved = 0 }: Step): boolean {
     const pathBytes = Buffer.byteLength(path);
-    // The write to an existing znode comes with a comparison, a container with a second step, and
-    // a copy with a check.
-    const own = current || wanted?.container ? 2 : 1;
+    // The write to an existing znode comes with a comparison, a container or a copied item with a
+    // second step, and a copy with a check.
+    const own = (current || wanted?.container ? 2 : 1) + (isCopiedItem ? 1 : 0);
     const operations = own + (copy ? 1 : 0);
     const pathsBytes = pathBytes * own + Buffer.byteLength(copy);
     const writeBytes = OPERATION_BYTES + pathsBytes + (wanted?.data?.length ?? 0);
@@ -119,7 +120,7 @@ const CONFLICTS: Readonly<Record<string, string>> = {
   NOT_EMPTY: 'has a new child',
 };
 
-function addOperation(transaction: Transaction, { kind, path, wanted, copy, next = 0 }: Step): void {
+function addOperation(transaction: Transaction, { kind, path, wanted, copy, next = 0, isCopiedItem }: Step): void {
   const data = wanted?.data ?? null;
   const container = containerCopyOf(path, wanted);
   // Unlike a comparison, a check also sees a copy that this transaction creates.
@@ -131,6 +132,7 @@ function addOperation(transaction: Transaction, { kind, path, wanted, copy, next
   // The check keeps the marker of a following implicit container from covering this one.
   else if (container === 'container') transaction.create(path, data, { mode: 'container' }).check(path);
   else transaction.create(path, data, { ttlMs: wanted?.ttlMs });
+  if (isCopiedItem) transaction.advanceSequence(path, COPY_MARK);
 }
 
 /** A transaction does not say which comparison failed. */

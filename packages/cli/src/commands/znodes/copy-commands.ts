@@ -80,7 +80,7 @@ async function copy(
   using source = await Source.read(context, from);
   using destination = await readSubtree(context, to, { withAttributes: true, withZxids: true });
   const keepsLater = options.overwrite === true && options.force !== true;
-  using adjusted = keepsLater ? await keepLaterState(source, destination, context.signal) : undefined;
+  using adjusted = keepsLater ? await keepLaterState(source, destination, context.signal, isMove) : undefined;
   const recipes = new RecipeReport();
   const { style } = context.output;
   return await runPlan(context, {

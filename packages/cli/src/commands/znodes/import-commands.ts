@@ -164,8 +164,9 @@ async function synchronize(context: Context, request: Request): Promise<number> 
   const isImport = result.command === 'import';
   const prune = options.prune === true;
   using destination = await readSubtree(context, root, { at, withAttributes: true, withZxids: true });
-  using adjusted = options.force === true ? undefined : await keepLaterState(source, destination, context.signal);
   using marked = prune ? await markRecipes(context, source, destination, isImport) : undefined;
+  using adjusted =
+    options.force === true ? undefined : await keepLaterState(source, marked ?? destination, context.signal);
   const compare = (state: Destination = marked ?? destination): Iterable<Step> =>
     plan(adjusted ?? source, state, { prune, isProtected });
   /**
@@ -189,6 +190,7 @@ async function synchronize(context: Context, request: Request): Promise<number> 
   return await runPlan(context, {
     ...{ result, destination, options, beganMs },
     lacksKinds: !isImport,
+    isRefresh: isImport && prune,
     steps: () => (isImport ? withSequences(compare()) : compare()),
     inspect: (step) => {
       check.add(step);

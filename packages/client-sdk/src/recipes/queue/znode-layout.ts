@@ -21,6 +21,10 @@ const ITEM: KeepLatest = {
   returnsAt: (path, zxid) => path.replace(/[^/]+$/, `0x${zxid.toString(16)}-$&`),
 };
 
+export function isQueueItem(path: string): boolean {
+  return ITEM_PATH.test(path);
+}
+
 export const queueLayout: Layout = (path, _, mark) => {
-  if (ITEM_PATH.test(path)) mark(path, ITEM);
+  if (isQueueItem(path)) mark(path, ITEM);
 };
