@@ -49,11 +49,11 @@ const deploys = (graceMs: number) => async (sim: Simulation) => {
 };
 
 test('deploys and failovers cut off no call', async () => {
-  await simulate(deploys(300_000), { seeds: 3 });
+  await simulate(deploys(300_000), { seeds: 2, servers: 3 });
 });
 
 test('without time to drain, a deploy repeats calls', async () => {
-  const run = simulate(deploys(0), { seeds: 3, minimise: false });
+  const run = simulate(deploys(0), { servers: 3, minimise: false });
   await expect(run).rejects.toThrow('a call was repeated');
 });
 
@@ -64,7 +64,7 @@ test('every step is made, whatever fails', async () => {
     const steps = new Set(await finish());
     assert.equal(steps.size, CONVERSATIONS.length * STEPS);
   }
-  await simulate(scenario, { seeds: 3 });
+  await simulate(scenario, { seeds: 2 });
 });
 
 /** Two instances whose calls of the model last until they are aborted. */

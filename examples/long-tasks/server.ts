@@ -48,9 +48,7 @@ server.listen(Number(process.env.PORT ?? 3000), '127.0.0.1', () => {
   console.log(`listening on port ${(server.address() as AddressInfo).port}`);
 });
 
-for (const signal of ['SIGTERM', 'SIGINT']) {
-  process.on(signal, () => {
-    server.close();
-    void client.close({ graceMs: 300_000 });
-  });
-}
+await new Promise((stop) => process.on('SIGTERM', stop).on('SIGINT', stop));
+setTimeout(() => server.closeAllConnections(), 5_000).unref();
+await new Promise((closed) => server.close(closed));
+await client.close({ graceMs: 300_000 });

@@ -18,7 +18,7 @@ export interface Store {
   /** Replaces the conversation's earlier message. */
   add(message: Message): Promise<void>;
   stop(conversation: string): Promise<void>;
-  /** Stores the token. Returns no task if none is left, or the token is stale. */
+  /** Stores the token. Returns nothing if that is stale, or no step is left. */
   begin(conversation: string, token: bigint): Promise<Task | undefined>;
   /** Returns the next task, unless the message or the holder was replaced. */
   completeStep(
