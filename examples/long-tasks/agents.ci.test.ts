@@ -3,9 +3,12 @@ import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Schedules } from '@zkl/client-sdk';
 import { startTestCluster } from '@zkl/testing';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { startAgents } from './agents.ts';
 import { openStore, type Store } from './store.ts';
+
+// The service logs each run that a fault has interrupted.
+vi.spyOn(console, 'error').mockImplementation(() => undefined);
 
 const CONVERSATIONS = ['v1', 'v2', 'v3', 'v4'];
 const STEPS = 6;
