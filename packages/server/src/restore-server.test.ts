@@ -94,9 +94,11 @@ describe('over an earlier restore, whose successor on another machine it cannot 
     vi.setSystemTime(WEDNESDAY_MS + 600_000);
   });
 
-  it('warns a script, unless it has named an epoch', async () => {
+  it('warns a script, unless it has named an epoch that covers the earlier restore', async () => {
     expect((await restore()).warnings).toContainEqual(warning);
-    expect((await restore({ afterEpoch: 0 })).warnings).not.toContainEqual(warning);
+    const { epoch, warnings } = await restore({ afterEpoch: 0 });
+    expect(warnings).toContainEqual(warning);
+    expect((await restore({ afterEpoch: epoch })).warnings).not.toContainEqual(warning);
   });
 
   it.each([

@@ -137,7 +137,7 @@ async function prepare(
   // Even this server's own data may have missed a restore on another. Without the wait, a warning
   // is enough: either no old client runs that could hold a greater fencing token, or the import
   // takes over the sessions of an ensemble that served until a moment ago.
-  let isEpochKnown = copy || afterEpoch !== undefined || (isSameWeek && !staysInRange);
+  let isEpochKnown = copy || (!staysInRange && (afterEpoch !== undefined || isSameWeek));
   if (!isEpochKnown && waits) {
     const answer = await request.confirmNoRestore?.(questionOf(staysInRange, sinceMs));
     // A script must be able to repeat a restore, so it gets only a warning for that.
