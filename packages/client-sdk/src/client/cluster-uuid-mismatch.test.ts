@@ -92,6 +92,24 @@ describe('over the stream', () => {
     expect(changes).toEqual(changed('restored'));
   });
 
+  it('a client that has returned to its cluster reports the same empty one again', async () => {
+    const { server, client, writes, logger } = await startUnanswered();
+    const settled = Promise.allSettled(writes);
+    server.parentHistory = new Uint8Array(0);
+    for (const history of [second, first, second]) {
+      server.history = history;
+      server.cut();
+      await settled;
+      const isServed = () =>
+        client.delete('/c').then(
+          () => true,
+          () => false,
+        );
+      await expect.poll(isServed, { timeout: 10_000 }).toBe(history === first);
+    }
+    expect(logger.warn.mock.calls.filter(([{ event }]) => event === 'cluster_replaced')).toHaveLength(2);
+  });
+
   it('a client whose data were restored sends what has no answer again, under its numbers', async () => {
     const { server, client, changes, writes } = await startUnanswered();
     server.parentHistory = first;

@@ -59,7 +59,7 @@ export class ClusterUuids {
   onChange: (change: HistoryChange) => void = () => undefined;
   /** The number of such switches. */
   changes = 0;
-  /** Called once for each cluster that has taken the place of the known one without its data. */
+  /** Called each time that a cluster has taken the place of the known one without its data. */
   readonly onUnrelated = new Set<(explanation: string) => void>();
   /** What calls fail with, if the last query of all endpoints has found such a cluster. */
   refusal: Refusal | undefined;
@@ -88,7 +88,10 @@ export class ClusterUuids {
       if (!endpoint.isAvoided) void this.settle(endpoint);
       return false;
     }
-    if (isSame === true) endpoint.proved(told.history !== undefined && told.history.byteLength > 0);
+    if (isSame === true) {
+      endpoint.proved(told.history !== undefined && told.history.byteLength > 0);
+      this.#lastExplanation = undefined;
+    }
     if (isSame === true || endpoint.isProven) this.#known = mergeReported(this.#known, told);
     return true;
   }
