@@ -27,7 +27,8 @@ async function startService(sim: Simulation, graceMs: number) {
       name,
       async (p) => {
         const client = p.client();
-        process.on('SIGTERM', () => void client.close({ graceMs }));
+        const drain = () => void client.close({ graceMs });
+        process.on('SIGTERM', drain).on('SIGINT', drain);
         await startAgents(client, p.remote(store), async (key, signal) => {
           if (!key.startsWith('nightly/')) await p.remote(api).call(key);
           await sleep(10_000, null, { signal });

@@ -251,7 +251,9 @@ describe.for(['import', 'cp', 'mv'])('`%s` over an existing subtree', (command) 
     expect(taken.map((item) => item.text()).sort()).toEqual([from, root, 'new'].sort());
   });
 
-  test.skipIf(command === 'mv')('says that it brings back an acknowledged item', async () => {
+  // After a move, the source is gone.
+  if (command === 'mv') return;
+  test('says that it brings back an acknowledged item', async () => {
     const [from, root] = [await site.tree({}), site.newPath()];
     await enqueue(client, `${from}/mails`, 'first');
     const words = await transfer(from, root);

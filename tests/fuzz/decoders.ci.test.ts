@@ -39,6 +39,7 @@ const EXEMPT: Readonly<Record<string, string>> = {
     'JSON from a verified sender of the same release, then a snapshot, which has a target',
   'packages/cli/src/child-process/init-process.ts': 'JSON that it has passed to itself',
   'packages/server/src/metrics/count-jobs.ts': "TextDecoder, which takes any bytes; the job's record has a target",
+  'packages/cli/src/commands/locks/outer-locks.ts': 'JSON that an outer zkl wrote; anything else counts as no lock',
   'packages/cli/src/demo/write-load.ts': 'reads what the demo wrote',
   'packages/cli/src/output/job-tables.ts': 'JSON that it has just written itself',
   'packages/client-sdk/src/client/typed-znode/round-trip-check.ts': 'JSON that an edit has just written',

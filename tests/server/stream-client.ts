@@ -40,6 +40,7 @@ const PLAIN_HELLO = {
   endsWithConnection: false,
   handlesRollback: false,
   clientName: '',
+  reportsWaits: false,
 };
 
 /**

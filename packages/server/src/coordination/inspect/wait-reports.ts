@@ -23,9 +23,8 @@ export class WaitReports {
     this.#expire();
     this.#delete(sessionId);
     if (this.#size + size > TOTAL_SIZE_MAX) return rejected('THROTTLED');
-    // A message may carry unknown fields of any size.
-    const known = waits.filter(({ path }) => mayRead(path)).map(({ path, tokens }) => ({ path, tokens }));
-    if (size > 0) this.#reports.set(sessionId, { waits: known, size, atMs: performance.now() });
+    const readable = waits.filter(({ path }) => mayRead(path));
+    if (size > 0) this.#reports.set(sessionId, { waits: readable, size, atMs: performance.now() });
     this.#size += size;
     return undefined;
   }

@@ -413,6 +413,8 @@ describe('a watch', () => {
   it('is reset if the zxid that it waits for is lost', async () => {
     await start();
     server.create('/a');
+    // Until its barrier passes, the server takes the zxid for one that it has yet to apply.
+    server.isManual = true;
     client.send(watch(1, { from: at(5) }));
     await expectAfter(0, 'watching');
     server.epoch++;
