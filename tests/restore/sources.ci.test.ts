@@ -174,8 +174,9 @@ describe.concurrent('a restore', () => {
     await rm(newer);
     await expect(site.restore(1, site.path('backups'))).rejects.toThrow(`does not continue ${older}`);
     await site.kill();
-    expect((await site.restore(1, older)).warnings).toEqual(first.warnings);
-    expect((await site.restore(1, older)).warnings).toEqual([]);
+    const again = await site.restore(1, older);
+    expect(again.warnings).toEqual(first.warnings);
+    expect((await site.restore(1, older, { afterEpoch: again.epoch })).warnings).toEqual([]);
   });
 
   it('a restore ends hundreds of sessions, and still records the original cluster UUID when it is repeated in place', async ({
