@@ -17,18 +17,24 @@ it('two instances go on while the session of a killed third one lasts', { tags: 
     await until(() => Math.min(a.lines.length, b.lines.length) > before + 50);
   };
   await untilBothGoOn();
-  const live = new Set(await ownersOf('/partner/queue'));
+  const live = new Set<bigint>();
+  await until(async () => {
+    for (const owner of await ownersOf('/partner/queue')) live.add(owner);
+    return live.size === 2;
+  });
   const ofVictim = async (path: string): Promise<number> => (await ownersOf(path)).filter((id) => !live.has(id)).length;
-  expect(live.size).toBe(2);
 
   await using victim = await start();
   await until(() => victim.lines.length > 50);
   // An instance that happens to occupy all permits does stop the others, so choose another moment.
+  // At its turn it also has an entry for each spare permit, and those count as occupied.
   await until(async () => {
     victim.signal('SIGCONT');
     await client.exists('/');
     victim.signal('SIGSTOP');
-    return (await ofVictim('/partner/permits')) <= 2;
+    // A read could overtake the writes that the victim has already sent.
+    for (let writes = 0; writes < 3; writes++) await client.put('/written', '');
+    return (await ofVictim('/partner/permits')) <= 2 && (await ofVictim('/partner/queue')) === 1;
   });
   victim.signal('SIGKILL');
   await untilBothGoOn();
