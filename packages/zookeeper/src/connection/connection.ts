@@ -305,10 +305,10 @@ export class Connection implements SessionConnection {
     if (unsentBytes > unsentBytesMax) return this.drop(`the client left more than ${unsentBytesMax} bytes unread`);
     const bytes = this.#input.bufferedBytes + (session?.requestBytes ?? 0) + unsentBytes;
     if (bytes > bufferedBytesMax) return this.drop(`its requests and responses take over ${bufferedBytesMax} bytes`);
-    const { sharedBytes } = this.output;
+    const { sharedBytes, overheadBytes } = this.output;
     // Shared events are in memory once, unless this connection keeps them because it may not send.
     const isQueued = sharedBytes > 0 && session?.allowsOutput(this.#nowMs()) === true;
-    return this.link.setBuffered(isQueued ? bytes - sharedBytes : bytes);
+    return this.link.setBuffered(isQueued ? bytes - sharedBytes : bytes + overheadBytes);
   }
 
   #onConnectRequest(): void {

@@ -27,7 +27,7 @@ export class FrameInput {
     if (buffered === 0) return this.#use(chunk, chunk.length);
     // Never overwrite bytes before `#end`: queued requests hold views of them.
     if (this.#end + chunk.length > this.#bytes.length) {
-      const larger = Buffer.allocUnsafe(Math.max(buffered + chunk.length, 2 * buffered));
+      const larger = Buffer.allocUnsafeSlow(Math.max(buffered + chunk.length, 2 * buffered));
       this.#bytes.copy(larger, 0, this.#at, this.#end);
       this.#use(larger, buffered);
     }

@@ -9,6 +9,8 @@ import type { SharedState } from './shared-state.js';
 /** Authorizing an event takes about as long as sending this many bytes. */
 const EVENT_COST_BYTES = 128;
 const PING_RESPONSE_BYTES = 20;
+/** The objects and the spare capacity of a write that waits in the socket. */
+const WRITE_BYTES = 512;
 
 /** Frames that precede pending events, with the highest zxid in their headers. */
 interface EarlierFrames {
@@ -44,6 +46,7 @@ export class FrameOutput {
   /** The heap that the references to those logs take. */
   #referenceBytes = 0;
   #hasSharedEvents = false;
+  #waitingWrites = 0;
   /** The xids of the pings whose responses overtake the pending events. */
   readonly #pings: number[] = [];
   /** Like `zxid`, for the frames that were written to the socket. */
@@ -68,6 +71,11 @@ export class FrameOutput {
    */
   get sharedBytes(): number {
     return this.isBlocked ? 0 : Math.max(0, this.#eventBytes - this.#referenceBytes);
+  }
+
+  /** The memory that the output takes in addition to `unsentBytes`. */
+  get overheadBytes(): number {
+    return this.isBlocked ? WRITE_BYTES * this.#waitingWrites : 0;
   }
 
   get isEmpty(): boolean {
@@ -128,7 +136,9 @@ export class FrameOutput {
     if (this.hasEvents) this.#delivery.onSent(out.length + events * EVENT_COST_BYTES);
     this.hasEvents = this.#hasPendingEvents;
     this.#hasSharedEvents &&= this.hasEvents;
-    if (out.length > 0) this.isBlocked = !this.#socket.write(out.take());
+    if (out.length === 0) return;
+    this.#waitingWrites = this.#socket.writableLength === 0 ? 0 : this.#waitingWrites + 1;
+    this.isBlocked = !this.#socket.write(out.take());
   }
 
   clear(): void {

@@ -376,8 +376,7 @@ export class DirectConnection implements StreamCarrier {
 
   #write(bytes: Uint8Array): void {
     if (this.#isOver || this.#socket.writableEnded) return;
-    this.#socket.write(bytes);
-    this.#holding.onWritten(this.#socket, bytes);
+    this.#holding.write(this.#socket, bytes);
     if (this.#holds(HIGH_WATER_BYTES)) this.#isClogged = true;
   }
 
@@ -392,7 +391,6 @@ export class DirectConnection implements StreamCarrier {
   #onDrain(): void {
     const wasClogged = this.#isClogged;
     this.#isClogged = false;
-    this.#holding.setBuffered(0);
     for (const call of [...this.#calls.values()]) if (call instanceof DirectStream) call.onWritable();
     if (wasClogged) this.#read();
   }

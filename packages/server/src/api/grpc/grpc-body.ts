@@ -78,9 +78,9 @@ export function readMessage(
   });
 }
 
-/** Copies a message into a new buffer behind its gRPC length prefix. */
+/** Copies a message into a new buffer behind its gRPC length prefix. It is `unpooled`. */
 export function frameOf(message: Uint8Array): Buffer {
-  const frame = Buffer.allocUnsafe(FRAME_HEAD_BYTES + message.byteLength);
+  const frame = Buffer.allocUnsafeSlow(FRAME_HEAD_BYTES + message.byteLength);
   frame[0] = 0;
   frame.writeUInt32BE(message.byteLength, 1);
   frame.set(message, FRAME_HEAD_BYTES);

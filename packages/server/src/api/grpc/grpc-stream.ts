@@ -53,10 +53,7 @@ export class GrpcStream implements RpcStream {
       if (this.#cutter.held === 0) events.onEnd();
       else this.end(new ConnectError('protocol error: the message is truncated', Code.InvalidArgument));
     });
-    stream.on('drain', () => {
-      this.#holding.setBuffered(0);
-      this.#events?.onWritable();
-    });
+    stream.on('drain', () => this.#events?.onWritable());
     stream.once('close', () => {
       this.#ended = true;
       this.#events = undefined;
@@ -77,8 +74,7 @@ export class GrpcStream implements RpcStream {
 
   send(frame: Uint8Array): void {
     if (this.#ended || this.#stream.destroyed) return;
-    this.#stream.write(frame);
-    this.#holding.onWritten(this.#stream, frame);
+    this.#holding.write(this.#stream, frame);
   }
 
   sendBatch(batch: EncodedBatch, ids: readonly number[]): void {

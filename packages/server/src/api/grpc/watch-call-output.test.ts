@@ -50,6 +50,7 @@ it('sends the small runs of a late call as one shared write, and charges it once
   expect(calls.map(({ writes }) => writes.length)).toEqual([1, 1, 1, 1, 0]);
   expect(calls[0]!.writes[0]).toEqual(Buffer.concat(frames));
   expect(calls[1]!.writes[0]).toBe(calls[0]!.writes[0]);
+  expect(calls[0]!.writes[0]!.buffer.byteLength).toBe(calls[0]!.writes[0]!.byteLength);
   frames.push(emit(100));
   nextTurn();
   expect(calls[4]!.writes).toEqual([Buffer.concat(frames)]);

@@ -2,6 +2,7 @@ import { toBinary } from '@bufbuild/protobuf';
 import type { Zxid } from '@zkl/consensus';
 import { WatchBatchSchema, type WatchBatch } from '@zkl/protocol';
 import type { ErrorCode } from '@zkl/wire';
+import { unpooled } from '../../base/unpooled.js';
 import { rejected, type Failure } from '../../base/errors/request-failure.js';
 import { EventBuffer } from '../../coordination/stream/watch-event-buffer.js';
 import type { DeliveryQueue } from '../../coordination/watch/delivery-queue.js';
@@ -134,7 +135,7 @@ function partsOf(batches: readonly EncodedBatch[]): readonly (Uint8Array | Encod
   const parts: (Uint8Array | EncodedBatch)[] = [];
   const frames: Buffer[] = [];
   const joinFrames = (): void => {
-    if (frames.length > 0) parts.push(frames.length === 1 ? frames.pop()! : Buffer.concat(frames.splice(0)));
+    if (frames.length > 0) parts.push(frames.length === 1 ? frames.pop()! : unpooled(Buffer.concat(frames.splice(0))));
   };
   for (const batch of batches) {
     if (isLarge(batch)) {

@@ -1,3 +1,4 @@
+import type { Writable } from 'node:stream';
 import {
   Code,
   ConnectError,
@@ -11,6 +12,7 @@ import { createAsyncIterable, type UniversalHandler } from '@connectrpc/connect/
 import { parseTimeout as parseConnectTimeout } from '@connectrpc/connect/protocol-connect';
 import { parseTimeout as parseGrpcTimeout } from '@connectrpc/connect/protocol-grpc';
 import { TIMER_MS_MAX } from '@zkl/wire';
+import { unpooled } from '../../base/unpooled.js';
 import type { Permit } from '../../security/auth/permit.js';
 import type { ConnectionCharges } from '../../coordination/client-limits/connection-usage.js';
 import { chargeCall, CONNECT_CALL_BYTES } from '../rpc/call-memory-accounting.js';
@@ -29,6 +31,9 @@ import { uploadsOf } from '../port/pings-during-upload.js';
 import { limitedBody } from './partial-body-limits.js';
 import type { PartialRequests } from '../rpc/partial-requests.js';
 import { answeringAtOnce, bodyOf } from './request-body.js';
+
+/** Node.js would queue 64 KiB of a response. In small chunks, those take over 1 MB of memory. */
+const UNCHARGED_BYTES_MAX = 2048;
 
 /** Options of `createRpcHandler`. */
 export interface RpcHandlerOptions extends ConnectRouterOptions {
@@ -148,15 +153,22 @@ async function serve(
   if (encoded !== undefined && answer.body !== undefined) answer.body = encoded.replaceIn(answer.body);
   if (answer.status === 405) answer.header?.set('allow', handler.allowedMethods.join(', '));
   const { body, ...head } = toText?.(answer) ?? answer;
-  const sent = body ? { ...head, body: whileUnsent(body, holding) } : head;
+  const sent = body ? { ...head, body: whileUnsent(body, response, holding) } : head;
   await universalResponseToNodeResponse(sent, answeringAtOnce(request, response));
 }
 
 /** Charges each chunk until the connection takes the next, twice: Connect keeps its source too. */
-async function* whileUnsent(body: AsyncIterable<Uint8Array>, holding: ConnectionCharges): AsyncGenerator<Uint8Array> {
+async function* whileUnsent(
+  body: AsyncIterable<Uint8Array>,
+  response: Writable,
+  holding: ConnectionCharges,
+): AsyncGenerator<Uint8Array> {
   for await (const chunk of body) {
     holding.add('bufferedBytes', 2 * chunk.byteLength);
-    yield chunk;
+    const isBehind = response.writableLength > UNCHARGED_BYTES_MAX;
+    yield unpooled(chunk);
+    // The callback of an empty write runs when everything before it has been sent.
+    if (isBehind) await new Promise((resolve) => response.write('', resolve));
     holding.add('bufferedBytes', -2 * chunk.byteLength);
   }
 }

@@ -1,6 +1,7 @@
 // Puts encoded watch batches into the frames of `AttachResponse` and `WatchResponse` messages,
 // without encoding them again.
 import { FRAME_HEAD_BYTES } from '@zkl/wire';
+import { unpooled } from '../../base/unpooled.js';
 import type { StepEvents } from '../../coordination/stream/watch-event-buffer.js';
 import type { EncodedBatch } from '../../coordination/watch/shared-events.js';
 import type { RpcStream } from './rpc-stream.js';
@@ -101,7 +102,7 @@ export function sendFrames(rpc: RpcStream, frames: readonly Uint8Array[]): void 
 function joinFrames(frames: readonly Uint8Array[]): Buffer {
   const known = JOINED.get(frames[0]!);
   if (known !== undefined && areSame(known.frames, frames)) return known.joined;
-  const joined = Buffer.concat(frames);
+  const joined = unpooled(Buffer.concat(frames));
   JOINED.set(frames[0]!, { frames, joined });
   return joined;
 }
@@ -111,8 +112,9 @@ export function isLarge({ body }: EncodedBatch): boolean {
   return body.byteLength >= SHARED_BYTES_MIN;
 }
 
+/** A frame can wait long for a slow reader, so it is not taken from the pool: see `unpooled`. */
 function beginFrame(messageBytes: number, allocatedBytes: number): Buffer {
-  const frame = Buffer.allocUnsafe(FRAME_HEAD_BYTES + allocatedBytes);
+  const frame = Buffer.allocUnsafeSlow(FRAME_HEAD_BYTES + allocatedBytes);
   frame[0] = 0;
   frame.writeUInt32BE(messageBytes, 1);
   return frame;

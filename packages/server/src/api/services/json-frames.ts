@@ -4,6 +4,7 @@ import { fromBinary, toJsonString, type DescMessage } from '@bufbuild/protobuf';
 import { BinaryReader } from '@bufbuild/protobuf/wire';
 import { WatchBatchSchema, WatchResponseSchema } from '@zkl/protocol';
 import { FRAME_HEAD_BYTES, FRAME_MESSAGE, writeFrameHead } from '@zkl/wire';
+import { unpooled } from '../../base/unpooled.js';
 import type { EncodedBatch, EventBatch } from '../../coordination/watch/shared-events.js';
 import { FLAG_STAT } from '../../coordination/watch/watch-spec.js';
 import { eventLoopBudget } from './event-loop-budget.js';
@@ -42,7 +43,7 @@ export function jsonFrames(schema: DescMessage, frames: Uint8Array): Buffer {
     at = start + view.getUint32(at + 1);
     converted.push(frameOf([Buffer.from(toJsonString(schema, fromBinary(schema, frames.subarray(start, at))))]));
   }
-  json = converted.length === 1 ? converted[0]! : Buffer.concat(converted);
+  json = converted.length === 1 ? converted[0]! : unpooled(Buffer.concat(converted));
   FRAMES.set(frames, json);
   return json;
 }
@@ -83,11 +84,11 @@ async function convertBatch({ body }: EncodedBatch): Promise<Buffer> {
     if (start > 0) text = `,${text.slice(EVENTS_START.length)}`;
     pieces.push(Buffer.from(reader.pos < reader.len ? text.slice(0, -1) : text));
   }
-  return Buffer.concat(pieces);
+  return unpooled(Buffer.concat(pieces));
 }
 
 function frameOf(parts: readonly Buffer[]): Buffer {
   const frame = Buffer.concat([Buffer.alloc(FRAME_HEAD_BYTES), ...parts]);
   writeFrameHead(frame, FRAME_MESSAGE, frame.byteLength - FRAME_HEAD_BYTES);
-  return frame;
+  return unpooled(frame);
 }

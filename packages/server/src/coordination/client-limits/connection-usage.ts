@@ -1,4 +1,5 @@
 import type { Writable } from 'node:stream';
+import { unpooled } from '../../base/unpooled.js';
 import type { Failure } from '../../base/errors/request-failure.js';
 import type { Permit } from '../../security/auth/permit.js';
 import type { Owner } from './per-owner-accounting.js';
@@ -14,6 +15,9 @@ export interface ChargedSocket {
 
 /** A watch event that is sent to many clients is in memory once, so only the first one pays. */
 const chargedFrames = new WeakSet<Uint8Array>();
+/** The objects of a waiting write, and those of its frame. They far outweigh a small event. */
+const WRITE_BYTES = 160;
+const FRAME_BYTES = 256;
 
 /**
  * What one connection or call has charged to its owner.
@@ -67,11 +71,16 @@ export class ConnectionCharges {
     this.add('bufferedBytes', bytes - this.#held.bufferedBytes);
   }
 
-  /** Charges a frame that waits in `output`. Call `setBuffered(0)` when that has drained. */
-  onWritten(output: Writable, frame: Uint8Array): void {
-    if (!output.writableNeedDrain || chargedFrames.has(frame)) return;
-    chargedFrames.add(frame);
-    this.setBuffered(Math.min(output.writableLength, this.#held.bufferedBytes + frame.byteLength));
+  /** Writes a frame, and charges its memory for as long as it waits in `output`. */
+  write(output: Writable, frame: Uint8Array): void {
+    if (output.writableLength === 0 && frame.byteLength < output.writableHighWaterMark) return void output.write(frame);
+    const kept = unpooled(frame);
+    let bytes = 0;
+    output.write(kept, () => this.add('bufferedBytes', -bytes));
+    if (output.writableLength === 0) return;
+    bytes = WRITE_BYTES + (chargedFrames.has(kept) ? 0 : FRAME_BYTES + kept.byteLength);
+    chargedFrames.add(kept);
+    this.add('bufferedBytes', bytes);
   }
 
   /**

@@ -1,4 +1,4 @@
-import { PassThrough } from 'node:stream';
+import { PassThrough, Writable } from 'node:stream';
 import { CommandReader, encodeCommand } from '@zkl/wire';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { clientMemory } from '../../options/memory-warnings.js';
@@ -77,11 +77,23 @@ describe('the memory budget', () => {
   it('charges a frame that many streams share once', () => {
     const { table, ownerAt } = testOwners({ bufferedBytes: 1e9 });
     const frame = Buffer.alloc(100_000);
-    for (const output of [new PassThrough(), new PassThrough()]) {
-      output.write(frame);
-      new ConnectionCharges(ownerAt('a'), () => undefined).onWritten(output, frame);
-    }
-    expect(table.total.bufferedBytes).toBe(100_000);
+    for (const output of [new PassThrough(), new PassThrough()])
+      new ConnectionCharges(ownerAt('a'), () => undefined).write(output, frame);
+    expect(Math.floor(table.total.bufferedBytes / 1_000)).toBe(100);
+  });
+
+  it('charges small frames with their objects until they are sent, and keeps no pool for them', async () => {
+    const { table, ownerAt } = testOwners({ bufferedBytes: 1e9 });
+    const charges = new ConnectionCharges(ownerAt('a'), () => undefined);
+    const sent: Buffer[] = [];
+    const output = new Writable({ write: (chunk: Buffer, _encoding, done) => done(void sent.push(chunk)) });
+    output.cork();
+    for (let count = 0; count <= 100; count++) charges.write(output, Buffer.from('event'));
+    expect(table.total.bufferedBytes).toBeGreaterThan(100 * 300);
+    await new Promise((resolve) => output.end(resolve));
+    expect(table.total.bufferedBytes).toBe(0);
+    expect(sent.join('')).toBe('event'.repeat(101));
+    expect(sent.slice(1).map(({ buffer }) => buffer.byteLength)).toEqual(Array(100).fill(5));
   });
 });
 
