@@ -90,7 +90,7 @@ export async function measureLoad(
   const { settings } = bench;
   const warmupSeconds = options.isWarm ? laterWarmupSeconds(settings) : settings.warmupSeconds;
   const leader = await cluster.leader();
-  const times = { ms: settings.seconds * 1_000, 'warmup-ms': warmupSeconds * 1_000 };
+  const times = { ms: Math.round(settings.seconds * 1_000), 'warmup-ms': warmupSeconds * 1_000 };
   const jit = cluster.system === 'zookeeper' && {
     'jit-ms-max': settings.jitSecondsMax * 1_000,
     'server-pids': cluster.ids.map((id) => cluster.pidOf(id)).join(','),

@@ -82,7 +82,7 @@ export function compareCommand(): Command {
     )
     .option('--rounds-max <n>', `of a close row (default: ${fullSettings.roundsMax})`, positive)
     .option('--minutes <n>', `after which close rows get no more rounds (default: ${fullSettings.minutes})`, positive)
-    .option('--seconds <n>', `duration of each measurement (default: ${fullSettings.seconds})`, positive)
+    .option('--seconds <n>', `duration of each measurement (default: ${fullSettings.seconds})`, seconds)
     .option(
       '--warmup-seconds <n>',
       `on new servers; a quarter of it for later rows (default: ${fullSettings.warmupSeconds})`,
@@ -151,6 +151,12 @@ function listOf(choices: readonly string[]): (text: string) => string[] {
     if (names.length > 0 && names.every((name) => choices.includes(name))) return names;
     throw new InvalidArgumentError(`Choose from ${choices.join(', ')}.`);
   };
+}
+
+function seconds(text: string): number {
+  const value = Number(text);
+  if (Number.isFinite(value) && value >= 0.1) return value;
+  throw new InvalidArgumentError('give at least 0.1');
 }
 
 function positive(text: string): number {

@@ -14,7 +14,7 @@ export const flood: RowGroup = {
   rows: ['flood', 'flood-bulk'],
   measure: (bench, system, record) =>
     withServers(bench, system, (cluster) => {
-      const ms = bench.settings.seconds * 1_000;
+      const ms = Math.round(bench.settings.seconds * 1_000);
       const warmupMs = (SETUP_SECONDS + laterWarmupSeconds(bench.settings)) * 1_000;
       // This generator starts first, because the flood would delay its setup by an unknown time.
       return withGenerator(bench, cluster, { ...OCCASIONAL, ms, 'warmup-ms': warmupMs }, async (occasional) => {
