@@ -1,4 +1,5 @@
 import { checkSetupArguments, checkClient } from '../base/options/call-arguments.js';
+import { onAbort } from '../base/signals/on-abort.js';
 import type { Client } from '../client/api/client.js';
 import { internalsOf, untilClosing } from './internal/internals-of.js';
 import { reportJob } from './schedule/runner/job-telemetry.js';
@@ -74,7 +75,7 @@ export function schedule(
   checkSetupArguments('schedule(client, name, options, fn)', options, arguments[4]);
   const settings = jobSettingsOf(name, options, fn, internalsOf(client).name || 'unnamed');
   const closing = new AbortController();
-  reserveJob(client, settings, closing.signal);
+  onAbort(closing.signal, reserveJob(client, settings));
   const runner = new Runner(client, reportJob(client, settings), untilClosing(client, closing.signal));
   const close = async (given: CloseOptions = {}): Promise<void> => {
     closing.abort(jobStopOf(client, given));

@@ -2,13 +2,22 @@
 import { createContextStorage, type ContextStorage } from '../../base/runtime/async-context.js';
 import { ifPermitted } from '../../base/runtime/try-node-api.js';
 
+/** How a task is asked to stop. */
+export interface StopRequest {
+  /** Reading this may check the clock, but does not take the signal. */
+  readonly untrackedSignal: AbortSignal;
+  /** The task is reported if it still runs this long after the abort. */
+  readonly stopWithinMs: number;
+  /** Replaces `onAbort` for a signal that is only created when it is read. */
+  onStop?(callback: () => void): () => void;
+}
+
 /** One run of an application's function. */
 export interface Task {
   /** The subject of a message, such as "The function of withLock for /a". */
   readonly name: string;
   readonly path?: string;
-  /** The task is reported if it still runs `withinMs` after it was asked to stop. */
-  readonly stop?: { subscribe(callback: () => void): () => void; readonly withinMs: number } | undefined;
+  readonly stop?: StopRequest | undefined;
   /** Receives that report instead of the logger. */
   readonly onStuck?: ((error: DOMException) => void) | undefined;
   /** Its success is recorded, so a shutdown gives it time to finish before it aborts signals. */

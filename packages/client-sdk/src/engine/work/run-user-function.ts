@@ -25,25 +25,18 @@
 import { isZklError } from '../../base/api/zkl-error.js';
 import { ifPermitted } from '../../base/runtime/try-node-api.js';
 import { joinSignals } from '../../base/signals/join-signals.js';
-import { onAbort } from '../../base/signals/on-abort.js';
 import { callerInterruption, closedError, type Drain } from './shutdown-drain.js';
 import { INSPECT, SignalUse } from './abort-signal-tracking.js';
-import { enclosingTasks, type FunctionRun, type Task } from './async-task-context.js';
+import { enclosingTasks, type FunctionRun, type StopRequest, type Task } from './async-task-context.js';
 
 /** What a function runs under: a lock, a lease or a partition. */
-export interface Ownership {
-  /** Asks the function to stop. Reading this may check the clock, but does not take the signal. */
-  readonly untrackedSignal: AbortSignal;
-  /** The function is reported if it still runs this long after the abort. */
-  readonly stopWithinMs: number;
+export interface Ownership extends StopRequest {
   /** Why ownership has ended, if it has. The function then fails even if it took no signal. */
   readonly ended?: { readonly reason: unknown } | undefined;
   /** Ownership continues after the function has returned, and so does the use of its signal. */
   readonly outlivesFunction?: boolean;
   /** Why the signal was aborted. Default: its `reason`. */
   readonly reason?: () => unknown;
-  /** Replaces `onAbort` for a signal that is only created when it is read. */
-  onStop?(callback: () => void): () => void;
   /** The function has returned, but may have left work running until the signal is aborted. */
   continueInBackground?(): void;
 }
@@ -74,11 +67,7 @@ export class Work {
   constructor(drain: Drain, description: Omit<Task, 'stop'>, ownership?: Ownership) {
     this.#drain = drain;
     this.#ownership = ownership;
-    const stop = ownership && {
-      subscribe: (callback: () => void) => ownership.onStop?.(callback) ?? onAbort(ownership.untrackedSignal, callback),
-      withinMs: ownership.stopWithinMs,
-    };
-    this.task = { stop, ...description };
+    this.task = { stop: ownership, ...description };
     this.origin = { tasks: enclosingTasks().concat(this.task), startMs: performance.now() };
   }
 

@@ -1,5 +1,4 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { onAbort } from '../../base/signals/on-abort.js';
 import { Diagnostics } from '../shared/background-diagnostics.js';
 import { callerInterruption, Drain } from './shutdown-drain.js';
 import { inTask, type Task } from './async-task-context.js';
@@ -176,7 +175,7 @@ describe('a task that is asked to stop', () => {
   function startStoppable() {
     const report = vi.fn();
     const controller = new AbortController();
-    const stop = { subscribe: (callback: () => void) => onAbort(controller.signal, callback), withinMs: 100 };
+    const stop = { untrackedSignal: controller.signal, stopWithinMs: 100 };
     drain = new Drain({ report }, TIMEOUT_MS);
     return { report, abort: () => controller.abort(), ...start({ path: '/a', onStuck: undefined, stop }) };
   }

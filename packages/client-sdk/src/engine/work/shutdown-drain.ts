@@ -187,10 +187,12 @@ export class Drain {
     const finishTask = beginTask(task);
     const { stop } = task;
     let timer: ReturnType<typeof setTimeout> | undefined;
-    const unsubscribe = stop?.subscribe(() => {
-      const when = `${stop.withinMs} ms after its signal was aborted. Make it return when the signal is aborted`;
-      timer = backgroundTimeout(() => this.#reportStuck(task, when), stop.withinMs);
-    });
+    const onStop = (): void => {
+      const { stopWithinMs } = stop!;
+      const when = `${stopWithinMs} ms after its signal was aborted. Make it return when the signal is aborted`;
+      timer = backgroundTimeout(() => this.#reportStuck(task, when), stopWithinMs);
+    };
+    const unsubscribe = stop && (stop.onStop?.(onStop) ?? onAbort(stop.untrackedSignal, onStop));
     this.#tasks.add(task);
     this.#updateHold();
     return () => {

@@ -5,7 +5,7 @@ import { requirePath } from '../../base/options/path.js';
 import { badArguments, flag, describeValue } from '../../base/options/validate.js';
 import type { Client } from '../../client/api/client.js';
 import type { Session } from '../../client/api/session.js';
-import { enclosingTasks } from '../../engine/work/async-task-context.js';
+import { enclosingTasks, inTask } from '../../engine/work/async-task-context.js';
 import { Work, type Outcome } from '../../engine/work/run-user-function.js';
 import { trackNestedWait } from './nested-waits.js';
 import { lostError } from './contender.js';
@@ -89,19 +89,22 @@ export async function withHolding<T>(
     const name = `The function of ${kind.call} for ${path}`;
     const holder = { session: use.session!, token: held.token };
     const work = new Work(drainOf(use.session!), { name, path: parentPath, blocks, holder }, held);
-    let value: T;
+    let outcome: Outcome<T>;
     try {
-      value = await work.run(async () => {
-        const outcome = await work.call(() => fn(work.argument({ token: held.token })));
+      // With `work.run`, every held lock would keep two more async functions suspended.
+      const finish = work.start();
+      outcome = await inTask(work.task, () => work.call(() => fn(work.argument({ token: held.token }))));
+      try {
         // After the task, a closing client closes the session, which would look like a lost lock.
         if (outcome.kind !== 'succeeded') throw errorOf(outcome, kind, path, held, work);
-        return outcome.value;
-      });
+      } finally {
+        finish();
+      }
     } catch (error) {
       return await releaseAndThrow(held, work, error);
     }
     await held.releaseAfter(work);
-    return value;
+    return outcome.value;
   } finally {
     use.leave();
   }

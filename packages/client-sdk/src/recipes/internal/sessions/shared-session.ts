@@ -211,7 +211,7 @@ export class SessionUse {
 
   /** Repeats `attempt` after a transient error, with a new session if the old one has ended. */
   async retry<T>(signal: AbortSignal, attempt: (session: Session) => Promise<T>): Promise<T> {
-    const pauseAfter = createRetryDelay(this.#client, signal);
+    let pauseAfter: ReturnType<typeof createRetryDelay> | undefined;
     for (;;) {
       signal.throwIfAborted();
       this.#session = undefined;
@@ -231,6 +231,7 @@ export class SessionUse {
         if (signal.aborted) throw error;
         if (session.signal.aborted) continue;
         if (!isTransient(error)) throw error;
+        pauseAfter ??= createRetryDelay(this.#client, signal);
         await pauseAfter(error);
       }
     }

@@ -4,7 +4,6 @@
  * old code would keep running unnoticed.
  */
 import { badArguments } from '../../../base/options/validate.js';
-import { onAbort } from '../../../base/signals/on-abort.js';
 import type { Drain } from '../../../engine/work/shutdown-drain.js';
 import { drainOf } from '../../internal/internals-of.js';
 import type { JobSettings } from '../job-settings.js';
@@ -16,17 +15,13 @@ type OpenJobs = WeakMap<Drain, Set<string>>;
 const OPEN_JOBS = Symbol.for('zkl.jobPaths');
 
 /**
- * Reserves a job's path in its client until `closed` is aborted.
+ * Reserves a job's path in its client. Returns the function that frees it, once.
  *
  * @throws {@link BadArgumentsError} if the client already has that job.
  */
-export function reserveJob(
-  client: object,
-  { name, path }: Pick<JobSettings, 'name' | 'path'>,
-  closed: AbortSignal,
-): void {
+export function reserveJob(client: object, { name, path }: Pick<JobSettings, 'name' | 'path'>): () => void {
   const drain = drainOf(client);
-  if (drain.closing.aborted) return;
+  if (drain.closing.aborted) return () => undefined;
   const all = ((globalThis as { [OPEN_JOBS]?: OpenJobs })[OPEN_JOBS] ??= new WeakMap());
   const jobs = all.get(drain) ?? new Set();
   if (jobs.has(path))
@@ -36,5 +31,9 @@ export function reserveJob(
       path,
     );
   all.set(drain, jobs.add(path));
-  onAbort(closed, () => jobs.delete(path));
+  let isReserved = true;
+  return () => {
+    if (isReserved) jobs.delete(path);
+    isReserved = false;
+  };
 }

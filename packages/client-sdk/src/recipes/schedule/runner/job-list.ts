@@ -1,5 +1,6 @@
 import { isZklError, type ZklError } from '../../../base/api/zkl-error.js';
 import { badArguments, onlyKnown, describeValue } from '../../../base/options/validate.js';
+import { onAbort } from '../../../base/signals/on-abort.js';
 import type { Client } from '../../../client/api/client.js';
 import { diagnosticsOf, internalsOf, untilClosing } from '../../internal/internals-of.js';
 import { RECIPE_CALL_OPTIONS } from '../../internal/ownership/own-znode.js';
@@ -56,10 +57,10 @@ export class JobList {
   readonly #stopping: AbortSignal;
   readonly #entries = new Map<string, Entry>();
   /**
-   * Each with the controller that frees its job's name. Includes those of unlisted jobs whose last
+   * Each with the function that frees its job's name. Includes those of unlisted jobs whose last
    * attempt is still running.
    */
-  readonly #runners = new Map<Runner, AbortController>();
+  readonly #runners = new Map<Runner, () => void>();
   readonly #unlisted: UnlistedJobs;
   readonly #absences = new AbsenceLog();
 
@@ -73,7 +74,7 @@ export class JobList {
     // The folder is validated like a job, so that a wrong option throws before the first `set`.
     this.#folder = jobSettingsOf(folder, { ...options, cron: '@daily' }, fn as JobSettings['fn'], instance);
     // The slash tells the list from a job that has the folder's name.
-    reserveJob(client, { name: `the list ${folder}`, path: `${this.#folder.path}/` }, this.#closing.signal);
+    onAbort(this.#closing.signal, reserveJob(client, { name: `the list ${folder}`, path: `${this.#folder.path}/` }));
     this.#client = client;
     this.#options = options;
     this.#fn = fn;
@@ -103,7 +104,7 @@ export class JobList {
 
   async close(reason?: Error): Promise<void> {
     this.#closing.abort(reason);
-    for (const reservation of this.#runners.values()) reservation.abort();
+    for (const freeName of this.#runners.values()) freeName();
     await Promise.all([...this.#runners.keys()].map((runner) => runner.untilStopped()));
   }
 
@@ -127,11 +128,10 @@ export class JobList {
   }
 
   #start(name: string, settings: JobSettings, droppedAt: number | undefined): Runner {
-    const reservation = new AbortController();
-    reserveJob(this.#client, settings, reservation.signal);
+    const freeName = reserveJob(this.#client, settings);
     const absences = this.#absences.onListed(name, droppedAt);
     const runner = new Runner(this.#client, reportJob(this.#client, settings), this.#stopping, absences);
-    this.#runners.set(runner, reservation);
+    this.#runners.set(runner, freeName);
     return runner;
   }
 
@@ -180,7 +180,7 @@ export class JobList {
   }
 
   async #retire(name: string, runner: Runner): Promise<void> {
-    this.#runners.get(runner)!.abort();
+    this.#runners.get(runner)!();
     await runner.retire();
     this.#runners.delete(runner);
     if (runner.session !== undefined) await this.#unlisted.onLeft(runner.session, name);

@@ -112,6 +112,11 @@ export class Runner {
       }
     }
     detach();
+    await this.#leave();
+  }
+
+  /** Apart from `#run`, whose suspended frame every idle job keeps. */
+  async #leave(): Promise<void> {
     this.#ready.reject(closedError());
     using limit = joinSignals([], LEAVE_MS);
     await untilAborted(this.#registration.remove(), limit.signal).catch(() => undefined);
