@@ -177,6 +177,23 @@ describe.skipIf(chromiumPath === undefined)('the lab (needs Chromium)', () => {
     await headline('Stop! That was committed too early.');
   });
 
+  it('the lab explains a broken rule that loses nothing, and servers that never agree', async () => {
+    await open('#storm=1&bugs=commit-without-quorum');
+    await page.getByRole('slider').press('End');
+    await button('Continue, and see the damage').click();
+    await page.getByRole('slider').press('End');
+    await headline('The run is over. Nothing is lost.');
+    expect.soft(await page.getByRole('status').innerText()).toContain('The broken rule made a loss possible');
+    const plantedBugs = new Set(['disk-loses-a-flush']);
+    const seeds = Array.from({ length: 100 }, (_, index) => index + 1);
+    const seed = seeds.find((each) => String(runSeed(each, { plantedBugs }).failure).includes('liveness'));
+    await page.goto('about:blank');
+    await page.goto(`${url}#storm=${seed}&bugs=disk-loses-a-flush`);
+    await page.getByRole('slider').press('End');
+    await headline('Stop! All faults are fixed');
+    expect(await page.getByRole('status').innerText()).toMatch(/^[^[\]/]*They had enough time to recover[^[\]/]*$/);
+  });
+
   it('a user of the lab can go through all lessons and a scripted scenario', async () => {
     await open();
     // Without animation frames no time passes, so no lesson can end before it is skipped.
@@ -186,7 +203,7 @@ describe.skipIf(chromiumPath === undefined)('the lab (needs Chromium)', () => {
       await headline(question);
       await button(answers[0]!).press('Enter');
       await type('Enter');
-      await headline(`${right === 0 ? 'Right' : 'No'}. ${answers[right]!}.`);
+      await headline(`You guessed ${right === 0 ? 'right.' : 'wrong. The answer:'} ${answers[right]!}.`);
       expect(await moment()).toBeLessThanOrEqual(until);
       await type('Enter');
     }

@@ -123,7 +123,8 @@ export function lessonHead(lab: Lab, { number, guess, player }: LessonRoute): He
     ['Repeat', () => lab.open(`#lesson=${number}`)],
     ['Continue by hand', () => lab.open(player.link, true)],
   ];
-  return { above, title: `${guess === right ? 'Right' : 'No'}. ${answers[right]!}.`, text: why, offers };
+  const verdict = guess === right ? 'You guessed right.' : 'You guessed wrong. The answer:';
+  return { above, title: `${verdict} ${answers[right]!}.`, text: why, offers };
 }
 
 function count(number: number): string {

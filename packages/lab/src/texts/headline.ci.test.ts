@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { parseMoment, TIME_MAX } from '../run/moment-link.js';
 import { Player } from '../run/player.js';
 import { runRandomSeeds } from '../run/random-runs.js';
+import { BREACHES } from './breach-descriptions.js';
 import { headlineOf } from './headline.js';
 import { demonstrationOf, MISTAKES } from './bug-descriptions.js';
 
@@ -20,4 +21,9 @@ describe.each(MISTAKES)('the bug $bugs names an invariant', (mistake) => {
     const { seed } = [...runRandomSeeds(mistake.bugs)].at(-1)!;
     expectInvariant(stormFragment(seed, { bugs: mistake.bugs }));
   });
+});
+
+it('every invariant has a description', () => {
+  const { cluster } = new Player(parseMoment('#seed=4')).run;
+  expect(Object.keys(BREACHES)).toEqual(expect.arrayContaining(ALL_CHECKERS.map((create) => create(cluster).name)));
 });

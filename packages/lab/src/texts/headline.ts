@@ -5,6 +5,7 @@ import type { Breach } from '../run/run.js';
 import type { ServerView } from '../run/server-view.js';
 import { isStalled } from '../run/detect-stall.js';
 import { commonLength, type Writes } from '../run/linked-log-blocks.js';
+import { BREACHES } from './breach-descriptions.js';
 import { MISTAKES } from './bug-descriptions.js';
 import { capitalise, nameWrites } from '../run/phrases.js';
 
@@ -14,34 +15,18 @@ export interface Headline {
   readonly isAlarm?: boolean;
 }
 
-/** The headline for the violation of each invariant. */
-const BREACHES: Readonly<Record<string, string>> = {
-  'durable-on-quorum': 'That was committed too early.',
-  'leader-completeness': 'This leader lacks a committed write.',
-  'one-leader-per-epoch': 'One epoch has two leaders.',
-  'prefix-consistency': 'Two servers have different logs.',
-  'primary-order': 'A write is out of order.',
-  'linearizable-reads': 'A read returned stale data.',
-  'committed-never-truncated': 'A committed write is being dropped.',
-  'durable-never-shrinks': 'A disk has lost a committed write.',
-  'equal-logs': 'The logs are not equal.',
-  liveness: 'All faults are fixed, but the servers do not agree.',
-  assertion: 'A server refuses to continue.',
-  error: 'The code threw an error.',
-};
-
 const NUMBERS = ['two', 'three', 'four', 'five', 'six', 'seven', 'eight', 'nine'];
 
 export function headlineOf(player: Player): Headline {
   const { frame, run, isAtEnd } = player;
   if (isAtEnd && run.breach?.rule === 'assertion' && frame.lost.length > 0) return describeRefusal(frame);
-  if (isAtEnd && run.breach !== undefined) return describeBreach(run.breach, run.record.writes);
+  if (isAtEnd && run.breach !== undefined) return describeBreach(run.breach, run.record.writes, frame);
   if (frame.lost.length > 0) {
     const text =
       'The clients were told that it was committed, but the new leader does not have it. That is the cost of the bug.';
     return { title: `They forgot ${nameWrites(frame.lost)}.`, text, isAlarm: true };
   }
-  if (isAtEnd) return { title: 'The run is over. Nothing is lost.', text: describeCommitted(frame) };
+  if (isAtEnd) return { title: 'The run is over. Nothing is lost.', text: describeEnd(player) };
   const [leader, former] = leadersOf(frame);
   if (leader === undefined) return describeVacancy(frame);
   if (former !== undefined) {
@@ -137,8 +122,8 @@ function describeRefusal({ servers, lost }: Frame): Headline {
   };
 }
 
-/** The checker's own sentence, with letters in place of zxids. */
-function describeBreach({ rule, message }: Breach, writes: Writes): Headline {
+/** The checker's own sentence, with letters in place of zxids, and what it means. */
+function describeBreach({ rule, message }: Breach, writes: Writes, frame: Frame): Headline {
   const text = message
     .replace(/0x([\da-f]+)([\da-f]{8})/g, (zxid, epoch: string, counter: string) => {
       return writes.at({ epoch: parseInt(epoch, 16), counter: parseInt(counter, 16) })?.label ?? zxid;
@@ -150,13 +135,25 @@ function describeBreach({ rule, message }: Breach, writes: Writes): Headline {
     .replace(
       /^asked to cut the log at (\w+).*\((\w+)\)$/,
       'the leader orders a follower to drop everything after $1, although everything up to $2 was committed',
-    );
+    )
+    .replace(/\b0x0\b/g, 'the start of the log');
+  const [title, meaning] = BREACHES[rule] ?? ['This must never happen.', ''];
+  const stall =
+    leadersOf(frame).length === 0 ? 'They have no leader.' : 'Not all of them have stored the leader’s writes.';
+  // The checker's sentence about liveness is a dump of every server's state.
+  const finding = rule === 'liveness' ? stall : `${capitalise(text)}.`;
   const source = rule === 'assertion' || rule === 'error' ? '' : ` The broken rule is “${rule}”.`;
-  return {
-    title: `Stop! ${BREACHES[rule] ?? 'This must never happen.'}`,
-    text: `${capitalise(text)}.${source}`,
-    isAlarm: true,
-  };
+  return { title: `Stop! ${title}`, text: `${finding} ${meaning}`.trim() + source, isAlarm: true };
+}
+
+/** Why a run has ended without a loss. */
+function describeEnd({ frame, run, isChecked }: Player): string {
+  const { mode, rulesUntil } = run.setup;
+  const luck = 'but that takes a fault at just the wrong moment, and this run had none.';
+  if (!isChecked && rulesUntil > 0) return `They were lucky. The broken rule made a loss possible, ${luck}`;
+  if (frame.bugs !== '') return `They were lucky. The bug can do damage, ${luck}`;
+  const cause = mode === 'storm' ? 'All of its random faults have happened.' : 'It has reached the lab’s time limit.';
+  return `${cause} ${describeCommitted(frame)}`;
 }
 
 function describeCommitted({ committed }: Frame): string {
