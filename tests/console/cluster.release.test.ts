@@ -3,6 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { ChangingCluster } from '../members/changing-cluster.js';
 import { Cleanup } from '../support/cleanup.js';
 import { startCluster } from '../support/cluster.js';
+import { ProcessCluster } from '../support/process-cluster.js';
+import { until } from '../support/until.js';
 import { expectAccessible, expectNoOverflow, hasChromium, screenshot, tabTo, useChromium } from './harness.js';
 
 const roles = (page: Page) => () => page.locator('.members .role').allTextContents();
@@ -28,7 +30,7 @@ describe.skipIf(!hasChromium)('the cluster page', () => {
 
     await cluster.kill([first]);
     await page.getByText(`Server ${first} is unreachable. If one more voter fails, all writes stop.`).waitFor();
-    await page.getByText(/Epoch \d+, .* after the connection to the leader was lost/).waitFor();
+    await page.getByText(/Epoch \d+, after the connection to the leader was lost/).waitFor();
     await expectAccessible(page);
     await screenshot(page, 'one-down');
     await expectNoOverflow(page, 'one-down');
@@ -36,7 +38,7 @@ describe.skipIf(!hasChromium)('the cluster page', () => {
     await cluster.kill([other]);
     await page.getByText(`A quorum needs 2 of 3 voters, and server ${own} can reach 1`).waitFor();
     await page.getByRole('alert').getByText('writes fail').waitFor();
-    await page.getByText('The quorum was lost').waitFor();
+    await page.getByText(`Server ${own} lost the quorum`).first().waitFor();
     await page.getByText(/no response from server \d at .*, server \d at .*Start the servers that are down/).waitFor();
     await expectAccessible(page);
     await screenshot(page, 'no-quorum');
@@ -77,6 +79,46 @@ describe.skipIf(!hasChromium)('the cluster page', () => {
     await page.getByText('Removed: server 4').waitFor();
     await page.getByText('Server 4 was removed').waitFor();
     await changing.untilMembers([1, 2, 3]);
+  });
+
+  it('the events keep their times, with a zone, after a frozen leader and a rolling restart', async () => {
+    await using cleanup = new Cleanup();
+    const cluster = await ProcessCluster.of(cleanup, 3);
+    const servers = cluster.ids.map((id) => cluster.start(id, '--console', 'on'));
+    await Promise.all(servers.map((server) => server.event('serving')));
+    const frozen = await cluster.untilLeader();
+    const page = await open(`http://${cluster.endpoints[frozen % 3]}`, '', { timezoneId: 'Asia/Tokyo' });
+    const events = page.locator('.events li');
+    const allUp = page.getByRole('heading', { name: 'All 3 servers are up.' });
+    await allUp.waitFor();
+    servers[frozen - 1]!.child.kill('SIGSTOP');
+    const elections = events.filter({ hasText: 'became the leader' });
+    const election = elections.first().filter({ hasText: new RegExp(`Server [^${frozen}] became the leader`) });
+    const elected = await election.innerText();
+    const electedMs = Date.now();
+    expect.soft(elected).toMatch(/\d\d:\d\d:\d\d GMT\+9/);
+    await until('a return counts as late', () => Date.now() - electedMs > 3_000);
+    servers[frozen - 1]!.child.kill('SIGCONT');
+    const rejoined = await events
+      .filter({ hasText: `Server ${frozen} rejoined` })
+      .last()
+      .innerText();
+    expect.soft(rejoined).not.toMatch(/\d ms|the leader/);
+    await allUp.waitFor();
+    await screenshot(page, 'events-frozen');
+
+    // The winner restarts last, so that the others remember its epoch only from their late return.
+    const [winner, epoch] = /Server (\d).*(Epoch \d+)/s.exec(elected)!.slice(1) as [string, string];
+    for (const id of [...cluster.ids.filter((each) => each !== Number(winner)), Number(winner)]) {
+      await cluster.stop([id]);
+      await cluster.serve([id], '--console', 'on');
+    }
+    await page.reload();
+    await allUp.waitFor();
+    await screenshot(page, 'events-restarted');
+    await expectNoOverflow(page, 'events-restarted');
+    expect(await elections.filter({ hasText: new RegExp(`${epoch}\\b`) }).allInnerTexts()).toEqual([]);
+    expect(await elections.count()).toBeGreaterThan(0);
   });
 
   it('the cluster page fits fifteen servers', async () => {

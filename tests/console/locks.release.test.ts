@@ -85,6 +85,7 @@ describe.skipIf(!hasChromium)('the pages of locks and sessions', () => {
     await buttonsOf('/runs/deaf').first().click();
     await dialog.getByRole('button', { name: 'Cancel holder' }).click();
     await dialog.getByText('The holder has not confirmed the request').waitFor();
+    expect(await dialog.innerText()).not.toContain('Waiting for');
   });
 
   it("the locks page shows a lease's data as text, redlock's locks, and kinds that ignore each other", async () => {
@@ -129,11 +130,20 @@ describe.skipIf(!hasChromium)('the pages of locks and sessions', () => {
     await page.getByRole('heading', { name: 'The current holders are unknown.' }).waitFor();
     expect(await page.getByRole('button', { name: /End session/ }).count()).toBe(0);
     await screenshot(page, 'locks-no-quorum');
+    await page.locator('.lock', { hasText: '/mailer' }).locator('.holder a').click();
+    await page.getByRole('button', { name: 'End session' }).click();
+    await page.getByText('No session can be ended while there is no leader.').waitFor();
+    await screenshot(page, 'end-session-no-quorum');
+    expect(await page.getByRole('dialog').getByRole('button', { name: 'End session' }).isDisabled()).toBe(true);
   });
 
   it('a stuck handover is a problem until its owner releases the partitions', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl } = await startServer(cleanup, { console: 'on' });
+    // This lock has a waiter for longer than the partitions, and a path like theirs.
+    const plain = '/kafka/partitions/0';
+    await new Lock(await openSession(cleanup, { endpoints: [baseUrl] }, 6_000), plain).acquire();
+    await waitInQueue(await openSession(cleanup, { endpoints: [baseUrl] }), plain);
     const unblock = await blockHandover(cleanup, { endpoints: [baseUrl], sessionTimeoutMs: 6_000 }, '/orders');
     const page = await open(baseUrl, '#/cluster');
     await page.getByText('A handover of partitions is stuck in /orders.').waitFor();
@@ -141,8 +151,11 @@ describe.skipIf(!hasChromium)('the pages of locks and sessions', () => {
     await page.getByRole('link', { name: 'Show the workers' }).click();
     await page.getByText('worker-1 did not release 8 partitions').waitFor();
     await page.getByText('worker-3 owns 0, waits for 4').waitFor();
+    const row = page.locator('.lock', { hasText: plain });
+    expect(await row.innerText()).toMatch(/lock · 1 waiter.*Cancel holder\s*End session/s);
+    await screenshot(page, 'locks-handover');
     await expectAccessible(page);
-    await expectNoOverflow(page);
+    await expectNoOverflow(page, 'locks-handover');
     unblock();
     await page.getByText(/^12 partitions · 3 workers$/).waitFor();
     expect(await page.getByText('Handover stuck').count()).toBe(0);
@@ -154,6 +167,7 @@ describe.skipIf(!hasChromium)('the pages of locks and sessions', () => {
     const owner = await openSession(cleanup, { endpoints: [baseUrl], name: 'worker-1' });
     const next = await openSession(cleanup, { endpoints: [baseUrl], name: 'worker-2' });
     await new Lock(owner, '/other').acquire();
+    await owner.create('/orders/workers', '{"assignment":{}}', { parents: true });
     for (let n = 0; n < 8; n++) await new Lock(owner, `/orders/partitions/${n}`).acquire();
     for (let n = 4; n < 8; n++) await waitInQueue(next, `/orders/partitions/${n}`);
     const page = await open(baseUrl, '#/locks', LAPTOP);
@@ -248,7 +262,7 @@ describe.skipIf(!hasChromium)('the pages of locks and sessions', () => {
     await expect.poll(paths, { timeout: 10_000 }).toEqual(['/Billing', '/redlock/lock-Bill']);
   });
 
-  it('Back returns to the filters of locks, and a link opens the page without them', async () => {
+  it('Back returns to the filters of locks and sessions, and a link opens the page without them', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl } = await startServer(cleanup, { console: 'on' });
     const session = await openSession(cleanup, { endpoints: [baseUrl], name: 'worker' });
@@ -268,6 +282,13 @@ describe.skipIf(!hasChromium)('the pages of locks and sessions', () => {
     await expect.poll(paths).toEqual(['/billing']);
     await page.getByRole('link', { name: 'Sessions' }).click();
     await page.getByRole('heading', { name: '2 sessions.' }).waitFor();
+    await page.getByRole('searchbox').fill('worker');
+    await expect.poll(() => page.locator('tbody tr').count()).toBe(1);
+    await page.getByRole('link', { name: 'worker', exact: true }).click();
+    await page.getByRole('heading', { name: '3 ephemeral znodes' }).waitFor();
+    await page.goBack();
+    expect(await page.getByRole('searchbox').inputValue()).toBe('worker');
+    await expect.poll(() => page.locator('tbody tr').count()).toBe(1);
     await page.getByRole('link', { name: 'Locks' }).click();
     await expect.poll(paths).toHaveLength(3);
   });
@@ -363,12 +384,16 @@ describe.skipIf(!hasChromium)('the pages of locks and sessions', () => {
     for (let n = 0; n < 60; n++) {
       const session = await openSession(cleanup, { endpoints: [baseUrl], name: `worker-${n}` });
       await new Lock(session, `/jobs/${n}`).acquire();
+      if (n === 59) await waitInQueue(session, '/jobs/9');
     }
     const page = await open(baseUrl, '#/locks');
     const [locks, clients] = [page.locator('.lock'), page.locator('tbody tr')];
-    await expect.poll(() => locks.count()).toBe(50);
+    await expect.poll(() => locks.count()).toBe(51);
+    expect(await locks.first().innerText()).toMatch(/^\/jobs\/9\s+lock · 1 waiter/);
+    await page.getByRole('heading', { name: '1 lock with waiters.' }).waitFor();
+    await screenshot(page, 'locks-paged');
     await page.getByRole('button', { name: 'Next' }).click();
-    await expect.poll(() => locks.count()).toBe(10);
+    await expect.poll(() => locks.count()).toBe(9);
     await page.getByRole('searchbox').fill('jobs/42');
     await expect.poll(() => locks.allInnerTexts()).toEqual([expect.stringContaining('worker-42')]);
 

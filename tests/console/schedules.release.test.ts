@@ -6,6 +6,7 @@ import { startGuarded, tokenOf, untilRisen } from '../auth/support.js';
 import { Cleanup } from '../support/cleanup.js';
 import { startServer } from '../support/cluster.js';
 import { backdateAttempt, RARELY, storeJob } from '../support/stored-job.js';
+import { until } from '../support/until.js';
 import { expectAccessible, expectNoOverflow, hasChromium, screenshot, signIn, useChromium } from './harness.js';
 
 const DAY_MS = 86_400_000;
@@ -73,7 +74,10 @@ describe.skipIf(!hasChromium)('the schedules page', () => {
     await screenshot(page, 'job');
     await expectAccessible(page);
     await expectNoOverflow(page, 'job');
-    await confirm(page, 'Retry');
+    await page.getByRole('button', { name: 'Retry' }).click();
+    expect(await page.getByRole('dialog').innerText()).toMatch(/\d{4}-\d\d-\d\d/);
+    await screenshot(page, 'job-retry');
+    await page.getByRole('dialog').getByRole('button', { name: 'Retry' }).click();
     await page.getByRole('row', { name: /UTC failed \(retry\) 1 billing-1/ }).waitFor();
     await page.getByRole('link', { name: 'Locks' }).click();
     await page.getByText('No lock is held').waitFor();
@@ -114,6 +118,43 @@ describe.skipIf(!hasChromium)('the schedules page', () => {
     await page.getByRole('link', { name }).click();
     await page.getByRole('heading', { name }).waitFor();
     await expectAllInView('long-job');
+  });
+
+  it('a dialog says that Pause drops a requested run, and that it waits for a cancelled one', async () => {
+    await using cleanup = new Cleanup();
+    const { baseUrl } = await startServer(cleanup, { console: 'on' });
+    const client = cleanup.use(createClient({ endpoints: [baseUrl], logger: false, drainTimeoutMs: 100 }));
+    const end = new AbortController();
+    cleanup.add(() => end.abort());
+    const signals: AbortSignal[] = [];
+    await schedule(client, 'cleanup', { cron: RARELY, path: '/schedules/shop' }, async ({ signal }) => {
+      signals.push(signal);
+      await once(end.signal, 'abort');
+      signal.throwIfAborted();
+    }).ready;
+    const page = await open(baseUrl, '#/schedules');
+    const dialog = page.getByRole('dialog');
+    await page.getByRole('link', { name: 'shop/cleanup' }).waitFor();
+    await page.getByLabel('Parent path').fill('shop ');
+    await page.keyboard.press('Enter');
+    await page.getByRole('link', { name: 'cleanup', exact: true }).click();
+    await confirm(page, 'Run now');
+    await page.getByRole('row', { name: /running/ }).waitFor();
+    await confirm(page, 'Run now');
+    await page.getByText('run requested').waitFor();
+    await page.getByRole('button', { name: 'Pause' }).click();
+    expect.soft(await dialog.innerText()).toContain('A run is requested now, and will be dropped.');
+    await screenshot(page, 'job-pause');
+    await expectNoOverflow(page, 'job-pause');
+    await dialog.getByRole('button', { name: 'Pause' }).click();
+    await page.getByText('run requested').waitFor({ state: 'detached' });
+
+    await confirm(page, 'Cancel run');
+    await dialog.getByRole('status').getByText('Waiting for the run to end').waitFor();
+    await screenshot(page, 'job-waiting');
+    await until(() => signals[0]!.aborted);
+    end.abort();
+    await dialog.waitFor({ state: 'detached' });
   });
 
   it('the console offers the commands only with the grant write, and they are audited', async () => {
@@ -171,6 +212,11 @@ describe.skipIf(!hasChromium)('the schedules page', () => {
     await page.getByRole('button', { name: 'Next' }).click();
     await expect.poll(() => links.allInnerTexts()).toEqual(names.slice(49, 99));
     await page.getByRole('searchbox').fill('777');
+    await expect.poll(() => links.allInnerTexts()).toEqual(['job-777']);
+    await links.click();
+    await page.getByRole('heading', { name: 'job-777' }).waitFor();
+    await page.goBack();
+    expect(await page.getByRole('searchbox').inputValue()).toBe('777');
     await expect.poll(() => links.allInnerTexts()).toEqual(['job-777']);
   });
 });

@@ -43,6 +43,7 @@ it('states the effect of a failed write, and gives no advice about transactions 
   expect(failure('MESSAGE_TOO_LARGE', 'rejected', 'Split it into several transactions')).toMatch(
     /^Nothing was changed\. MESSAGE_TOO_LARGE: It failed\. Store large values elsewhere/,
   );
+  expect(failure('BAD_ARGUMENTS', 'rejected', 'So nothing was changed')).toMatch(/^BAD_ARGUMENTS/);
   expect(failure('OUTCOME_UNKNOWN', 'unknown', 'Retry with the same write id')).toMatch(
     /^OUTCOME_UNKNOWN: It failed\. The write may have been applied.* Check the result before you try again\.$/,
   );

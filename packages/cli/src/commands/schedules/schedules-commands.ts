@@ -57,7 +57,7 @@ export const schedulesCommands: readonly CommandSpec[] = [
     'pause',
     call('pause', (name) => `paused ${name}: no further attempt starts`),
     {
-      summary: 'pause a job; a running attempt continues',
+      summary: 'pause a job and drop a requested run; a running attempt continues',
     },
   ),
   action(

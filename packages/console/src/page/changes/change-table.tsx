@@ -1,5 +1,5 @@
 import { useLayoutEffect } from 'preact/hooks';
-import { clock } from '../format.js';
+import { timeOfDay, zoneAt } from '../format.js';
 import { useRows } from '../tree/use-virtual-rows.js';
 import { Empty } from '../ui/empty-state.js';
 import { PathLink } from '../ui/path-link.js';
@@ -21,7 +21,7 @@ export function ChangeTable({ entries, withValues, isPaused, onBrowse }: ChangeT
   useLayoutEffect(() => {
     if (!isPaused) list.scrollToOffset(0);
   }, [isPaused]);
-  const columns = ['Received', 'Zxid', 'Change', 'Path', ...(withValues ? ['Value'] : [])];
+  const columns = [`Received ${zoneAt(Date.now())}`, 'Zxid', 'Change', 'Path', ...(withValues ? ['Value'] : [])];
   return (
     <div class={`card change-list ${withValues ? 'with-values' : ''}`}>
       <div role="table" aria-label="Changes" aria-rowcount={entries.length + 1}>
@@ -63,7 +63,7 @@ interface ChangeRowProps {
 function ChangeRow({ entry, index, withValues }: ChangeRowProps) {
   return (
     <div class={entry.type === 'gap' ? 'gap' : ''} role="row" aria-rowindex={index + 2}>
-      <small role="cell">{clock(entry.atMs)}</small>
+      <small role="cell">{timeOfDay(entry.atMs)}</small>
       {entry.type === 'gap' ? (
         <span role="cell" aria-colspan={withValues ? 4 : 3}>
           {entry.reason}

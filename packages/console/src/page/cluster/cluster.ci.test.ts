@@ -77,6 +77,11 @@ describe('a member', () => {
 
 describe('the summary', () => {
   it.each([
+    [
+      overviewOf([UP, UP], { serverId: 3 }),
+      'warn',
+      'Server 3 is not a member. Open the console of a member: server 1, server 2.',
+    ],
     [overviewOf([UP]), 'good', 'The only server is up. If the leader fails, all writes stop.'],
     [
       overviewOf([UP, UP, UP]),
@@ -137,10 +142,10 @@ it('derives one event per election, with its first reason, and one per later joi
   ];
   const events = eventsOf({ members, leaderId: 2, nowMs: 100_000, memberChanges: [] });
   expect(events.map(({ title, details }) => `${title}: ${details}`)).toEqual([
-    'Server 3 rejoined: 20 s after a gap',
+    'Server 3 rejoined: after a gap. It was away for at least 20 s',
     'Server 1 joined: after it was started',
-    'Server 2 became the leader: Epoch 2, 250 ms after the leader sent no heartbeats',
-    'Server 1 became the leader: Epoch 1',
+    'Server 2 became the leader: Epoch 2, after the leader sent no heartbeats',
+    'Servers 2, 3 joined leader 1: Epoch 1',
   ]);
 });
 
@@ -171,26 +176,45 @@ describe('the reason of an election', () => {
   ])('is the same whether the old leader returns or not, for "%s" and "%s"', (ofWinner, ofLeader, expected) => {
     for (const returnsMs of [undefined, 9_100, 9_300]) {
       const events = eventsOf(overviewOf(member(1, ofWinner, 9_000, 9_200), member(3, ofLeader, 8_990, returnsMs)));
-      expect(events[0]!.details).toBe(`Epoch 2, 200 ms after ${expected}`);
+      expect(events[0]!.details).toBe(`Epoch 2, after ${expected}`);
     }
   });
 
   it('is not that of a winner that had dropped out long before', () => {
     const [event] = eventsOf(overviewOf(member(1, 'x', 1_000, 9_200), member(2, 'the leader stops', 9_000, 9_300)));
-    expect(event!.details).toBe('Epoch 2, 300 ms after the leader shut down');
+    expect(event!.details).toBe('Epoch 2, after the leader shut down');
   });
 
   it('is not that of a member that rejoins right afterwards', () => {
     const rejoining = member(2, 'x', 100);
     rejoining.roleChanges.push({ ...rejoining.roleChanges[0]!, atMs: 300 });
-    expect(eventsOf(overviewOf(rejoining)).map(({ details }) => details)).toEqual(['200 ms after x', 'Epoch 1']);
+    expect(eventsOf(overviewOf(rejoining)).map(({ details }) => details)).toEqual(['after x', 'Epoch 1']);
+  });
+
+  it('has the time of the winner, and is no election if only a member that woke up later remembers it', () => {
+    const [winner, woken] = [
+      member(1, 'the leader is silent', 9_000, 9_200),
+      member(3, 'the quorum is silent', 27_000, 27_600),
+    ];
+    expect(eventsOf(overviewOf(winner, woken)).slice(0, 2)).toMatchObject([
+      { atMs: 27_600, title: 'Server 3 rejoined', details: 'after server 3 lost its quorum' },
+      { atMs: 9_200, title: 'Server 1 became the leader' },
+    ]);
+    expect(eventsOf(overviewOf(woken))[0]).toMatchObject({ atMs: 27_600, title: 'Server 3 joined leader 1' });
+  });
+
+  it('follows a lost quorum, which starts when the leader stepped down and not when its followers woke up', () => {
+    const events = eventsOf(
+      overviewOf(member(1, DROPPED, 34_000, 34_200), member(3, 'the quorum is silent', 9_000, 34_300)),
+    );
+    expect(events[1]).toMatchObject({ atMs: 9_000, details: 'It had no leader for at least 25 s' });
   });
 
   it('stays as it was shown when the members that reported it are gone', () => {
     const [winner, other] = [member(1, DROPPED, 9_000, 9_200), member(2, DROPPED, 9_010, 9_300)];
     const shown = eventsOf(overviewOf(winner, other, member(3, 'this server cannot write its log', 8_990)));
     expect(eventsOf(overviewOf(other), shown)).toEqual(shown);
-    expect(eventsOf(overviewOf(other))[0]!.details).toBe('Epoch 2, 290 ms after the leader stepped down');
+    expect(eventsOf(overviewOf(other))[0]!.details).toBe('Epoch 2, after the leader stepped down');
   });
 });
 
@@ -204,11 +228,11 @@ it('reports a lost quorum while it lasts and afterwards, and changes of the memb
     { atMs: 30_000, epoch: 2, serverId: 4, role: undefined, added: false },
   ] as const;
   const events = eventsOf({ members, leaderId: 0, nowMs: 50_000, memberChanges });
-  expect(events.map(({ title, details }) => (title.includes('quorum') ? details : title))).toEqual([
-    'No leader and no writes, so far for 10 s',
+  expect(events.map(({ title, details }) => (title.includes('quorum') ? `${title}: ${details}` : title))).toEqual([
+    'Server 1 lost the quorum: It has had no leader for at least 10 s',
     'Server 4 was removed',
     'Server 1 became the leader',
-    'No leader and no writes, for 20 s',
+    'Server 1 lost the quorum: It had no leader for at least 20 s',
     'Server 4 became a voter',
     'Server 4 was added as an observer',
     'Server 1 became the leader',

@@ -1,6 +1,9 @@
-/** Derives the cluster's recent events from the changes that its members remember. */
+/**
+ * Derives the cluster's recent events from the changes that its members remember. A member that was
+ * frozen records its stop only when it wakes up, so the time since a stop is a lower bound.
+ */
 import type { MemberChange, MemberOverview, Overview, RoleChange } from '@zkl/client-sdk/inspect';
-import { count, duration } from '../format.js';
+import { duration } from '../format.js';
 
 export interface ClusterEvent {
   readonly atMs: number;
@@ -11,14 +14,16 @@ export interface ClusterEvent {
 
 /** A member stopped serving. `served` says in which role and epoch it had served. */
 interface Stop extends RoleChange {
+  readonly serverId: number;
   readonly served: RoleChange;
 }
 
-/** A member started serving. `stop` is when it stopped before; undefined after a start. */
+/** A member started serving. `stop` is when it stopped before, if it remembers that. */
 interface Start {
   readonly serverId: number;
   readonly change: RoleChange;
   readonly stop: Stop | undefined;
+  readonly isAfterStart: boolean;
 }
 
 /** A member that starts serving this soon after an election is regarded as part of it. */
@@ -42,58 +47,65 @@ const REASONS: Readonly<Record<string, string>> = {
   [DROPPED]: 'the leader dropped it or stepped down',
 };
 
-type Remembered = Pick<Overview, 'leaderId' | 'nowMs' | 'memberChanges'> & {
-  readonly members: readonly Pick<MemberOverview, 'serverId' | 'roleChanges'>[];
-};
+type Member = Pick<MemberOverview, 'serverId' | 'roleChanges'>;
+type Remembered = Pick<Overview, 'leaderId' | 'nowMs' | 'memberChanges'> & { readonly members: readonly Member[] };
 
 /**
  * Elections, lost quorums, member changes, and members that joined late, newest first.
  *
- * @param shown - The previous result. Its elections are kept as they are, because each member has
- *   its own times for one, and a member that stops no longer reports them.
+ * @param shown - The previous result. It supplies an election whose winner no longer reports it.
  */
 export function eventsOf(overview: Remembered, shown: readonly ClusterEvent[] = []): ClusterEvent[] {
   const { members, memberChanges } = overview;
-  const startsByEpoch = new Map<number, Start[]>();
-  for (const start of members.flatMap(startsOf).sort((a, b) => a.change.atMs - b.change.atMs)) {
-    startsByEpoch.set(start.change.epoch, [...(startsByEpoch.get(start.change.epoch) ?? []), start]);
-  }
-  const allStops = members.flatMap(({ roleChanges }) => roleChanges.flatMap((_, at) => stopAt(roleChanges, at) ?? []));
-  const events = [...startsByEpoch].flatMap(([epoch, starts]) => {
-    const { atMs, leaderId } = starts[0]!.change;
-    const isLate = ({ change, stop }: Start): boolean =>
-      change.atMs - atMs >= ELECTION_MS || stop?.served.epoch === epoch;
-    const electors = starts.filter((start) => !isLate(start));
+  const allStarts = members.flatMap(startsOf).sort((a, b) => a.change.atMs - b.change.atMs);
+  const allStops = members.flatMap((member) => member.roleChanges.flatMap((_, at) => stopAt(member, at) ?? []));
+  const events = [...Map.groupBy(allStarts, ({ change }) => change.epoch)].flatMap(([epoch, starts]) => {
+    const isFirst = ({ stop }: Start): boolean => stop?.served.epoch !== epoch;
+    // Only the winner knows when it was elected. Any other member may have joined much later.
+    const winner = starts.find((start) => start.serverId === start.change.leaderId && isFirst(start));
+    const { atMs, leaderId } = (winner ?? starts[0]!).change;
+    const electors = starts.filter((start) => start.change.atMs - atMs < ELECTION_MS && isFirst(start));
+    const joins = starts.filter((start) => !electors.includes(start)).map(describeJoin);
+    if (electors.length === 0) return joins;
     const title = `Server ${leaderId} became the leader`;
-    const election = shown.find(
+    const first = { atMs, epoch, title, details: `Epoch ${epoch}${causeOf(electors, allStops)}` };
+    const ids = electors.map(({ serverId }) => serverId).sort((a, b) => a - b);
+    const joined = `${ids.length === 1 ? 'Server' : 'Servers'} ${ids.join(', ')} joined leader ${leaderId}`;
+    const known = shown.find(
       (event) => event.title === title && event.epoch === epoch && Math.abs(event.atMs - atMs) < ELECTION_MS,
-    ) ?? { atMs, epoch, title, details: `Epoch ${epoch}${causeOf(electors, allStops)}` };
-    const joins = starts.filter(isLate).map(({ serverId, change, stop }) => ({
-      atMs: change.atMs,
-      epoch,
-      title: `Server ${serverId} ${stop === undefined ? 'joined' : 'rejoined'}`,
-      details: stop === undefined ? 'after it was started' : explain(change.atMs - stop.atMs, stop.reason),
-    }));
+    );
     const stops = electors.flatMap(({ stop }) => stop ?? []);
-    return [election, ...joins, ...lostQuorum(stops, atMs, 'for')];
+    return [known ?? (winner ? first : { ...first, title: joined }), ...joins, ...lostQuorum(stops, atMs, 'It had')];
   });
   if (overview.leaderId === 0) {
-    const stops = members.flatMap(({ roleChanges }) =>
-      roleChanges.length > 1 && !roleChanges.at(-1)!.serving ? roleChanges.at(-1)! : [],
-    );
-    events.push(...lostQuorum(stops, overview.nowMs, 'so far for'));
+    const stops = members.flatMap((member) => stopAt(member, member.roleChanges.length - 1) ?? []);
+    events.push(...lostQuorum(stops, overview.nowMs, 'It has had'));
   }
   events.push(...memberChanges.map(describeChange));
   // The members' clocks may differ, but epochs are ordered.
   return events.sort((a, b) => b.epoch - a.epoch || b.atMs - a.atMs);
 }
 
-/** An election takes less time, so a longer one means that too few voters could take part. */
-function lostQuorum(stops: readonly RoleChange[], untilMs: number, preposition: string): ClusterEvent[] {
+/**
+ * An election takes less time, so a longer one means that too few voters could take part. The event
+ * names its witness, because members that have restarted since may have had a quorum without it.
+ */
+function lostQuorum(stops: readonly Stop[], untilMs: number, subject: string): ClusterEvent[] {
   const last = stops.toSorted((a, b) => a.atMs - b.atMs).at(-1);
-  if (last === undefined || untilMs - last.atMs < ELECTION_MS) return [];
-  const details = `No leader and no writes, ${preposition} ${duration(untilMs - last.atMs)}`;
-  return [{ atMs: last.atMs, epoch: last.epoch, title: 'The quorum was lost', details }];
+  // Frozen followers notice only much later that their leader has stepped down.
+  const stop = stops.find(({ served }) => served.role === 'leading' && served.epoch === last?.served.epoch) ?? last;
+  if (stop === undefined || untilMs - stop.atMs < ELECTION_MS) return [];
+  const details = `${subject} no leader for at least ${duration(untilMs - stop.atMs)}`;
+  return [{ atMs: stop.atMs, epoch: stop.epoch, title: `Server ${stop.serverId} lost the quorum`, details }];
+}
+
+function describeJoin({ serverId, change: { atMs, epoch }, stop, isAfterStart }: Start): ClusterEvent {
+  if (stop === undefined)
+    return { atMs, epoch, title: `Server ${serverId} joined`, details: isAfterStart ? 'after it was started' : '' };
+  // Another server may be the leader by now.
+  const reason = explain(stop.reason).replace(/\bthe leader\b/, `server ${stop.served.leaderId}`);
+  const absence = atMs - stop.atMs < ELECTION_MS ? '' : `. It was away for at least ${duration(atMs - stop.atMs)}`;
+  return { atMs, epoch, title: `Server ${serverId} rejoined`, details: `after ${reason}${absence}` };
 }
 
 function describeChange({ atMs, epoch, serverId, role, added }: MemberChange): ClusterEvent {
@@ -102,15 +114,17 @@ function describeChange({ atMs, epoch, serverId, role, added }: MemberChange): C
   return { atMs, epoch, title: `Server ${serverId} ${what}`, details: 'A change of the members' };
 }
 
-function stopAt(changes: readonly RoleChange[], at: number): Stop | undefined {
-  const [served, change] = [changes[at - 1], changes[at]];
-  return served?.serving && change?.serving === false ? { ...change, served } : undefined;
+function stopAt({ serverId, roleChanges }: Member, at: number): Stop | undefined {
+  const [served, change] = [roleChanges[at - 1], roleChanges[at]];
+  return served?.serving && change?.serving === false ? { ...change, serverId, served } : undefined;
 }
 
-function startsOf({ serverId, roleChanges }: Pick<MemberOverview, 'serverId' | 'roleChanges'>): Start[] {
-  return roleChanges.flatMap((change, at) =>
-    change.serving ? { serverId, change, stop: stopAt(roleChanges, at - 1) } : [],
-  );
+function startsOf(member: Member): Start[] {
+  const { serverId, roleChanges } = member;
+  return roleChanges.flatMap((change, at) => {
+    const isAfterStart = roleChanges[at - 1]?.reason === 'starting';
+    return change.serving ? { serverId, change, stop: stopAt(member, at - 1), isAfterStart } : [];
+  });
 }
 
 /** Why an election was needed, in the view of its winner if possible. Empty after a start. */
@@ -118,14 +132,11 @@ function causeOf(electors: readonly Start[], allStops: readonly Stop[]): string 
   // A member that had dropped out earlier did so for a reason of its own.
   const lastMs = Math.max(...electors.map(({ stop }) => stop?.atMs ?? 0));
   const witnesses = electors.filter(({ stop }) => stop !== undefined && lastMs - stop.atMs < ELECTION_MS);
-  const { change, stop } = witnesses.find((start) => start.serverId === start.change.leaderId) ?? witnesses[0] ?? {};
-  if (change === undefined || stop === undefined) return '';
+  const { stop } = witnesses.find((start) => start.serverId === start.change.leaderId) ?? witnesses[0] ?? {};
+  if (stop === undefined) return '';
   const ofLeader = allStops.find(({ served }) => served.role === 'leading' && served.epoch === stop.served.epoch);
   const reason = stop.reason === DROPPED ? (ofLeader?.reason ?? 'the leader stepped down') : stop.reason;
-  return `, ${explain(change.atMs - stop.atMs, reason)}`;
+  return `, after ${explain(reason)}`;
 }
 
-function explain(pauseMs: number, reason: string): string {
-  const ms = Math.max(0, Math.round(pauseMs));
-  return `${ms < 10_000 ? `${count(ms)} ms` : duration(ms)} after ${REASONS[reason] ?? reason}`;
-}
+const explain = (reason: string): string => REASONS[reason] ?? reason;

@@ -15,6 +15,10 @@ export interface Health {
 
 export function summarizeHealth(overview: Overview): Health {
   const { members, leaderId } = overview;
+  if (members.every(({ serverId }) => serverId !== overview.serverId)) {
+    const details = `Open the console of a member: ${members.map(({ serverId }) => `server ${serverId}`).join(', ')}.`;
+    return { tone: 'warn', short: 'not a member', title: `Server ${overview.serverId} is not a member.`, details };
+  }
   if (leaderId === 0) {
     const voters = votersOf(overview);
     const reachable = voters.filter(({ absence }) => absence !== 'unreachable').length;

@@ -1,4 +1,4 @@
-import { Inspector, type Overview } from '@zkl/client-sdk/inspect';
+import type { Overview } from '@zkl/client-sdk/inspect';
 import { readDataFacts, readOverview } from '@zkl/client-sdk/internal/facts';
 import { Info, TriangleAlert } from 'lucide';
 import type { ComponentChildren } from 'preact';
@@ -10,7 +10,8 @@ import { serverNowMs } from '../app-shell/cluster-state.js';
 import { readableRoots } from '../app-shell/connection.js';
 import { outage } from '../app-shell/connection-heartbeat.js';
 import { linkTo } from '../app-shell/view-links.js';
-import { groupOf, readLocks } from '../locks/read-locks.js';
+import { lockSourceOf } from '../locks/lock-source.js';
+import { readLocks } from '../locks/read-locks.js';
 import { useJobs } from '../schedules/use-jobs.js';
 import { Icon } from '../ui/icon.js';
 import { notesOf } from './health.js';
@@ -45,14 +46,14 @@ export function Warnings({ overview }: { readonly overview: Overview }) {
   const warnings = notesOf(overview, found);
   const roots = readableRoots.value;
   const { value: locks } = usePolled(
-    (client, signal) => readLocks(new Inspector(client), { roots, contended: true, nowMs: serverNowMs(), signal }),
+    (client, signal) => readLocks(lockSourceOf(client), { roots, contended: true, nowMs: serverNowMs(), signal }),
     LOCKS_INTERVAL_MS,
     [roots],
   );
   // Without a leader, the holders may be long gone.
   const rows = overview.leaderId === 0 ? [] : (locks?.rows ?? []);
   const deadlocked = rows.flatMap(({ lock, problem }) => (problem === 'deadlock' ? lock.path : []));
-  const stuck = new Set(rows.flatMap(({ lock, problem }) => (problem === 'stuck' ? (groupOf(lock.path) ?? []) : [])));
+  const stuck = new Set(rows.flatMap(({ group, problem }) => (problem === 'stuck' ? (group ?? []) : [])));
   const { value: jobs = [], error: jobsError } = useJobs();
   const troubled = jobs.flatMap(({ name, problems, states }) =>
     problems.length > 0 ? `${name} (${states.join(', ')})` : [],

@@ -12,7 +12,7 @@ import { SessionState } from '../sessions/session-state.js';
 import { Icon } from '../ui/icon.js';
 import { PathLink } from '../ui/path-link.js';
 import { describeData } from './describe-holder-data.js';
-import { groupOf, type GroupRow, type LockRow } from './read-locks.js';
+import type { GroupRow, LockRow } from './read-locks.js';
 
 const SHOWN_MAX = 3;
 const OWNERS_SHOWN_MAX = 6;
@@ -32,8 +32,7 @@ interface LockItemProps extends LockRow {
   readonly onCancel: ((holder: LockEntry) => void) | undefined;
 }
 
-function kindOf({ path, holders, waiters, isElection }: LockInfo): readonly [IconNode, string] {
-  if (groupOf(path) !== undefined) return [LayoutGrid, 'partition'];
+function kindOf({ holders, waiters, isElection }: LockInfo): readonly [IconNode, string] {
   return isElection ? [Crown, 'leader election'] : KINDS[(holders[0] ?? waiters[0])?.mode ?? 'exclusive'];
 }
 
@@ -119,9 +118,9 @@ export function GroupItem({
   );
 }
 
-export function LockItem({ lock, problem, waitsFor, nowMs, onEnd, onCancel }: LockItemProps) {
+export function LockItem({ lock, group, problem, waitsFor, nowMs, onEnd, onCancel }: LockItemProps) {
   const { path, holders, waiters, holderCount, waiterCount } = lock;
-  const [icon, kind] = kindOf(lock);
+  const [icon, kind] = group === undefined ? kindOf(lock) : [LayoutGrid, 'partition'];
   const waiting = hasWaitingSessions(lock)
     ? `${plural(waiterCount, 'waiting session')} with any number of calls`
     : plural(waiterCount, 'waiter');
@@ -151,7 +150,7 @@ export function LockItem({ lock, problem, waitsFor, nowMs, onEnd, onCancel }: Lo
               entry={entry}
               nowMs={nowMs}
               onEnd={onEnd}
-              onCancel={mayCancel(lock, entry) ? onCancel : undefined}
+              onCancel={group === undefined && mayCancel(lock, entry) ? onCancel : undefined}
             />
           )}
         </Entries>
@@ -239,7 +238,7 @@ function ClientName({ entry: { session, sessionId } }: { readonly entry: LockEnt
 
 /** False for the holders that are known to ignore the request. */
 function mayCancel({ path, isElection }: LockInfo, { mode, session, sessionId }: LockEntry): boolean {
-  if (isElection || groupOf(path) !== undefined || mode === 'permit' || sessionId === 0n) return false;
+  if (isElection || mode === 'permit' || sessionId === 0n) return false;
   return session?.isLease !== true && session?.client?.protocol !== 'zookeeper' && may('write', path);
 }
 

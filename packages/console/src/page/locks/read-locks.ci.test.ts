@@ -14,6 +14,7 @@ function lock(path: string, holder: number, ...waiters: number[]): LockInfo {
 function serverOf(locks: readonly LockInfo[], workMax = Infinity) {
   const server = {
     calls: 0,
+    groupOf: (path: string) => (path.startsWith('/g/partitions/') ? '/g' : undefined),
     listLocks: async (root = '/', { cursor, pageSize = 50, contended, contains = '' }: ListLocksOptions = {}) => {
       server.calls += 1;
       const all = locks.filter(({ path }) => path.startsWith(root));
@@ -56,7 +57,7 @@ it("calls a handover stuck after its holder's session timeout, and keeps it in i
 it.each([
   ['only locks with waiters', { contended: true }, 1, 4_096],
   ['a filter', { contains: 'partitions/4095' }, 1, 4_096],
-  ['a page', {}, 1_450, 4_096],
+  ['a page', {}, 1_451, 4_096],
   ['a caller who may read one partition', { roots: ['/g/partitions/4095'], contended: true }, 1, 1],
 ])('counts all readable partitions of a group, for %s', async (_, filter, listed, counted) => {
   const others = Array.from({ length: 4_095 }, (_, n) => lock(`/g/partitions/${n}`, 1));
@@ -66,10 +67,13 @@ it.each([
   expect(items).toMatchObject([{ rows: { length: listed }, partitions: { length: counted } }]);
 });
 
-it('shows a deadlock on the first page although its locks sort last', async () => {
-  const view = await readLocks(serverOf([...idle(200), lock('/y', 1, 4), ...CYCLE]), { roots: ['/'] });
-  expect(summary(view).slice(0, 3)).toEqual(['/z/1 deadlock /z/2', '/z/2 deadlock /z/1', '/a/0000']);
-  expect([view.rows.length, view.isComplete]).toEqual([52, false]);
+it('moves the locks with waiters to the first page, although they sort last', async () => {
+  const server = serverOf([...idle(51), lock('/a/y', 1, 4), ...CYCLE]);
+  const view = await readLocks(server, { roots: ['/'] });
+  expect(summary(view).slice(0, 4)).toEqual(['/z/1 deadlock /z/2', '/z/2 deadlock /z/1', '/a/y', '/a/0000']);
+  expect([view.rows.length, view.isComplete, view.contendedCount]).toEqual([53, false, 3]);
+  expect(summary(await readLocks(server, { roots: ['/'], from: view.next }))).toEqual(['/a/0050']);
+  expect(summary(await readLocks(server, { roots: ['/'], contains: '/a' })).slice(0, 2)).toEqual(['/a/y', '/a/0000']);
 });
 
 it('reports a deadlock of which the filter matches only one lock', async () => {

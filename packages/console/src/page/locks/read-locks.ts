@@ -33,6 +33,8 @@ const PROBLEMS = ['deadlock', 'conflict', 'silent', 'stuck'] as const;
 
 export interface LockRow {
   readonly lock: LockInfo;
+  /** The path of the group of workers, if the lock is one of its partitions. */
+  readonly group: string | undefined;
   readonly problem: (typeof PROBLEMS)[number] | undefined;
   /** In a deadlock: a lock of the cycle that a holder of this one waits for. */
   readonly waitsFor: string | undefined;
@@ -43,31 +45,38 @@ export interface LockView {
   readonly next: LockCursor | undefined;
   /** True if `rows` has every lock that the caller may read. */
   readonly isComplete: boolean;
+  /** The number of examined locks that have waiters and match the filter, on any page. */
+  readonly contendedCount: number;
   /** False if there are more locks with waiters than were examined for deadlocks. */
   readonly isFullyExamined: boolean;
 }
 
-type Source = Pick<Inspector, 'listLocks'>;
+export interface LockSource extends Pick<Inspector, 'listLocks'> {
+  /** The path of the group of workers, if this lock was listed, and is one of its partitions. */
+  groupOf(path: string): string | undefined;
+}
 
-/** Reads one page. If it does not have all locks, those with waiters are read too. */
-export async function readLocks(source: Source, { nowMs, ...query }: LockQuery): Promise<LockView> {
+/** Reads one page. If it does not have all locks, those with waiters move to the first page. */
+export async function readLocks(source: LockSource, { nowMs, ...query }: LockQuery): Promise<LockView> {
   const { locks, next } = await readPage(source, query);
-  const isFirstOfAll = query.from === undefined && !query.contains;
-  const hasAllContended = isFirstOfAll && next === undefined;
+  const isFirst = query.from === undefined;
+  const hasAllContended = isFirst && !query.contains && next === undefined;
   const contended = hasAllContended
-    ? { locks: [], next: undefined }
+    ? { locks, next }
     : await readPage(source, { roots: query.roots, signal: query.signal, contended: true });
   const known = new Map([...contended.locks, ...locks].map((lock) => [lock.path, lock]));
   const listed = new Set(locks.map(({ path }) => path));
-  const rows = diagnose(await withAllHolders(source, [...known.values()], query.signal), nowMs).filter(
-    ({ lock, problem }) => listed.has(lock.path) || (isFirstOfAll && problem),
+  const text = query.contains?.toLowerCase() ?? '';
+  const moved = new Set(
+    contended.locks.flatMap(({ path, waiterCount }) =>
+      waiterCount > 0 && path.toLowerCase().includes(text) ? path : [],
+    ),
   );
-  return { rows, next, isComplete: hasAllContended && !query.contended, isFullyExamined: contended.next === undefined };
-}
-
-/** The path of the group of workers, if this is the lock of one of its partitions. */
-export function groupOf(path: string): string | undefined {
-  return /^(.+)\/partitions\/[^/]+$/.exec(path)?.[1];
+  const rows = diagnose(source, await withAllHolders(source, [...known.values()], query.signal), nowMs).filter(
+    ({ lock: { path } }) => (moved.has(path) ? isFirst : listed.has(path)),
+  );
+  const isComplete = hasAllContended && !query.contended;
+  return { rows, next, isComplete, contendedCount: moved.size, isFullyExamined: contended.next === undefined };
 }
 
 /** A group of workers. */
@@ -84,13 +93,13 @@ export interface GroupRow {
  * If the view may lack some partitions of a group, they are read again for the row's totals.
  */
 export async function foldGroups(
-  source: Source,
+  source: LockSource,
   view: LockView,
   { roots, nowMs, signal }: LockQuery,
 ): Promise<(LockRow | GroupRow)[]> {
   const groups = new Map<string, GroupRow>();
   const items = view.rows.flatMap((row): (LockRow | GroupRow)[] => {
-    const group = row.problem === undefined || row.problem === 'stuck' ? groupOf(row.lock.path) : undefined;
+    const group = row.problem === undefined || row.problem === 'stuck' ? row.group : undefined;
     if (group === undefined) return [row];
     if (groups.get(group)?.rows.push(row)) return [];
     const folded = { group, rows: [row], partitions: [] };
@@ -103,21 +112,22 @@ export async function foldGroups(
       ? [parent]
       : roots.filter((root) => isWithin(root, parent));
     const page = view.isComplete ? undefined : await readPage(source, { roots: readable, signal }, GROUP_CALLS_MAX);
-    const rows = page === undefined ? view.rows : diagnose(page.locks, nowMs);
-    folded.partitions = rows.filter(({ lock }) => groupOf(lock.path) === folded.group);
+    const rows = page === undefined ? view.rows : diagnose(source, page.locks, nowMs);
+    folded.partitions = rows.filter(({ group }) => group === folded.group);
   }
   return items;
 }
 
-async function readPage(source: Source, { roots, from, ...options }: LockQuery, callsMax = CALLS_MAX) {
+async function readPage(source: LockSource, { roots, from, ...options }: LockQuery, callsMax = CALLS_MAX) {
   const locks: LockInfo[] = [];
   let { rootIndex, cursor } = from ?? { rootIndex: 0, cursor: undefined };
   const rows = new Set<string>();
   for (let calls = 0; rootIndex < roots.length && rows.size < PAGE_SIZE && calls < callsMax;) {
-    const pageSize = groupOf(locks.at(-1)?.path ?? '') === undefined ? PAGE_SIZE - rows.size : PARTITIONS_PAGE_SIZE;
+    const pageSize =
+      source.groupOf(locks.at(-1)?.path ?? '') === undefined ? PAGE_SIZE - rows.size : PARTITIONS_PAGE_SIZE;
     const page = await source.listLocks(roots[rootIndex], { ...options, cursor, pageSize });
     locks.push(...page.locks);
-    for (const { path } of page.locks) rows.add(groupOf(path) ?? path);
+    for (const { path } of page.locks) rows.add(source.groupOf(path) ?? path);
     cursor = page.next;
     if (cursor === undefined) rootIndex += 1;
     else calls += 1;
@@ -129,12 +139,12 @@ async function readPage(source: Source, { roots, from, ...options }: LockQuery, 
  * A worker waits only for a partition that is assigned to it. The previous owner's client warns if
  * its handler has not stopped within one session timeout, and this applies the same limit.
  */
-function isStuckHandover({ path, holders: [holder], waiters: [waiter] }: LockInfo, nowMs: number | undefined): boolean {
-  if (nowMs === undefined || waiter === undefined || groupOf(path) === undefined) return false;
+function isStuckHandover({ holders: [holder], waiters: [waiter] }: LockInfo, nowMs: number | undefined): boolean {
+  if (nowMs === undefined || waiter === undefined) return false;
   return nowMs - waiter.createdAtMs > (holder?.session?.timeoutMs ?? SESSION_TIMEOUT_MS);
 }
 
-function diagnose(locks: readonly LockInfo[], nowMs: number | undefined): LockRow[] {
+function diagnose(source: LockSource, locks: readonly LockInfo[], nowMs: number | undefined): LockRow[] {
   const cycles = new Map(findDeadlocks(locks).flatMap((cycle) => cycle.map((lock) => [lock, cycle] as const)));
   const rows = locks.map((lock): LockRow => {
     const isAwaited = (other: LockInfo): boolean =>
@@ -147,13 +157,14 @@ function diagnose(locks: readonly LockInfo[], nowMs: number | undefined): LockRo
     // A semaphore keeps a free permit for a waiter, also for one that has died.
     const blockers = [...lock.holders, ...lock.waiters.filter(({ mode }) => mode === 'permit')];
     const isSilent = blockers.some(({ session }) => session !== undefined && isExpiring(session));
+    const group = source.groupOf(lock.path);
     const has = {
       conflict: lock.conflictingKinds !== undefined,
       deadlock: awaited !== undefined,
       silent: isSilent,
-      stuck: isStuckHandover(lock, nowMs),
+      stuck: group !== undefined && isStuckHandover(lock, nowMs),
     };
-    return { lock, problem: PROBLEMS.find((problem) => has[problem]), waitsFor: awaited?.path };
+    return { lock, group, problem: PROBLEMS.find((problem) => has[problem]), waitsFor: awaited?.path };
   });
   const rank = ({ lock, problem }: LockRow): number =>
     problem ? PROBLEMS.indexOf(problem) : PROBLEMS.length + (lock.waiterCount > 0 ? 0 : 1);

@@ -1,6 +1,6 @@
 import { Schedules, SCHEDULES_PATH } from '@zkl/client-sdk/internal/tools';
 import { useState } from 'preact/hooks';
-import { escapeControls } from '../format.js';
+import { escapeControls, escapeLines } from '../format.js';
 import { client, may } from '../app-shell/connection.js';
 import { navigate } from '../app-shell/router.js';
 import { nameOf, parentOf } from '../znode-paths.js';
@@ -32,7 +32,8 @@ const ACTIONS = {
   pause: {
     verb: 'Pause',
     method: 'pause',
-    effect: 'No further attempt starts until the job is resumed. A running attempt continues.',
+    effect:
+      'No further attempt starts until the job is resumed. A running attempt continues. A request of Run now that has not started is dropped.',
   },
   resume: {
     verb: 'Resume',
@@ -51,15 +52,16 @@ type Action = keyof typeof ACTIONS;
 
 export function JobActions({ job }: { readonly job: Job }) {
   const [chosen, setChosen] = useState<Action>();
-  // The run that was open at the click. A later one may have started before the confirmation.
+  // The run that was shown at the click. A later one may have started before the confirmation.
   const [scheduledAt, setScheduledAt] = useState<Date>();
   const open = job.runs.find(({ outcome }) => outcome === 'running' || outcome === 'waiting');
-  const hasFailed = job.problems.some(({ kind }) => kind === 'failed');
+  const failure = job.problems.find(({ kind }) => kind === 'failed');
   const offered: Action[] = ['run', job.isPaused ? 'resume' : 'pause', 'remove'];
-  if (hasFailed || (open === undefined && job.runs[0]?.isCancelled)) offered.unshift('retry');
+  if (failure || (open === undefined && job.runs[0]?.isCancelled)) offered.unshift('retry');
   if (open !== undefined) offered.unshift('cancel');
   const choose = (action: Action): void => {
-    setScheduledAt(action === 'cancel' ? open?.scheduledAt : undefined);
+    const run = action === 'cancel' ? open : action === 'retry' && !failure ? job.runs[0] : undefined;
+    setScheduledAt(run?.scheduledAt);
     setChosen(action);
   };
   const [parent, name] = [parentOf(job.path), nameOf(job.path)];
@@ -68,7 +70,8 @@ export function JobActions({ job }: { readonly job: Job }) {
     if (action === 'cancel') {
       const { isCancelled, outcome } = await schedules.cancel(name, { scheduledAt });
       if (!isCancelled) throw new Error(`The run ${outcome} before it could be stopped.`);
-    } else await schedules[ACTIONS[action].method](name);
+    } else if (action === 'retry') await schedules.retry(name, { scheduledAt });
+    else await schedules[ACTIONS[action].method](name);
     if (action === 'remove') navigate('schedules', may('read', parent) ? parent : '/');
   };
   return (
@@ -85,6 +88,7 @@ export function JobActions({ job }: { readonly job: Job }) {
           verb={ACTIONS[chosen].verb}
           command={jobCommand(chosen, name, parent === SCHEDULES_PATH ? undefined : parent, scheduledAt)}
           dismissal={chosen === 'cancel' ? 'Close' : undefined}
+          awaited={chosen === 'cancel' ? 'the run to end' : undefined}
           isDanger={chosen === 'remove' || chosen === 'cancel'}
           onConfirm={() => perform(chosen)}
           onClose={() => setChosen(undefined)}
@@ -95,7 +99,13 @@ export function JobActions({ job }: { readonly job: Job }) {
             </p>
           )}
           <p>{ACTIONS[chosen].effect}</p>
-          {chosen === 'run' && hasFailed && <p>This does not repeat the time that has failed. Retry does.</p>}
+          {chosen === 'retry' && failure && <p class="job-problem">{escapeLines(failure.message)}</p>}
+          {chosen === 'pause' && job.isRequested && (
+            <p class="notice spaced">
+              A run is requested now, and will be dropped. To get it, choose Run now after Pause.
+            </p>
+          )}
+          {chosen === 'run' && failure && <p>This does not repeat the time that has failed. Retry does.</p>}
         </ConfirmDialog>
       )}
     </>

@@ -1,8 +1,9 @@
-import { useState } from 'preact/hooks';
+import { SCHEDULES_PATH } from '@zkl/client-sdk/internal/tools';
 import { lastRunOf } from '../../texts/job-summary.js';
 import { count, escapeControls, escapeLines, plural } from '../format.js';
 import { linkTo } from '../app-shell/view-links.js';
 import { navigate } from '../app-shell/router.js';
+import { useKeptState } from '../app-shell/use-kept-state.js';
 import { Empty } from '../ui/empty-state.js';
 import { Pager, usePaging } from '../ui/pager.js';
 import { SearchField } from '../ui/search-field.js';
@@ -20,7 +21,7 @@ interface JobListProps {
 }
 
 export function JobList({ path, jobs, isStale }: JobListProps) {
-  const [filter, setFilter] = useState('');
+  const [filter, setFilter] = useKeptState('filter', '');
   const paging = usePaging<number>(filter);
   const matching = jobs?.filter(({ name }) => name.toLowerCase().includes(filter.toLowerCase())) ?? [];
   const start = paging.cursor ?? 0;
@@ -37,10 +38,10 @@ export function JobList({ path, jobs, isStale }: JobListProps) {
           placeholder="Parent path"
           defaultValue={path}
           onKeyDown={({ key, currentTarget }) =>
-            key === 'Enter' && navigate('schedules', currentTarget.value.replace(/^\/?/, '/'))
+            key === 'Enter' && navigate('schedules', pathOf(currentTarget.value.trim(), jobs))
           }
         />
-        <SearchField label="Filter by name" onSearch={setFilter} />
+        <SearchField label="Filter by name" initial={filter} onSearch={setFilter} />
       </div>
       {matching.length > 0 && <JobTable jobs={matching.slice(start, end)} />}
       {jobs && matching.length === 0 && (
@@ -57,6 +58,12 @@ export function JobList({ path, jobs, isStale }: JobListProps) {
       <Pager paging={paging} next={end < matching.length ? end : undefined} />
     </>
   );
+}
+
+/** The list leaves out the default parent, so a name may start with the part below it. */
+function pathOf(text: string, jobs: readonly Job[] = []): string {
+  const below = `${SCHEDULES_PATH}/${text}`;
+  return jobs.some(({ path }) => path.startsWith(`${below}/`)) ? below : text.replace(/^\/?/, '/');
 }
 
 function titleOf(jobs: readonly Job[]): string {

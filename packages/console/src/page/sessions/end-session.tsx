@@ -1,6 +1,7 @@
 import { Inspector, type SessionInfo } from '@zkl/client-sdk/inspect';
 import { count, duration, escapeControls, hex, messageOf, plural } from '../format.js';
 import { usePolled } from '../app-shell/poll-while-visible.js';
+import { leadership } from '../app-shell/cluster-state.js';
 import { client } from '../app-shell/connection.js';
 import { ConfirmDialog } from '../ui/confirm-dialog.js';
 import { reportFailure } from '../ui/action-failures.js';
@@ -35,6 +36,7 @@ export function EndSessionDialog(props: { readonly session: SessionInfo; readonl
   );
   const session = page?.sessions[0] ?? props.session;
   const hasEnded = page?.sessions.length === 0;
+  const isLeaderless = leadership.value?.leaderId === 0;
   return (
     <ConfirmDialog
       title={`End the session of ${clientLabel(session)}`}
@@ -42,11 +44,12 @@ export function EndSessionDialog(props: { readonly session: SessionInfo; readonl
       command={`zkl sessions end ${hex(sessionId)}`}
       dismissal={hasEnded ? 'Close' : undefined}
       isDanger
-      isDisabled={hasEnded}
+      isDisabled={hasEnded || isLeaderless}
       onConfirm={() => endSession(session)}
       onClose={props.onClose}
     >
       {hasEnded ? <p role="status">This session has ended meanwhile.</p> : <Effects session={session} />}
+      {isLeaderless && <p class="bad">No session can be ended while there is no leader.</p>}
     </ConfirmDialog>
   );
 }

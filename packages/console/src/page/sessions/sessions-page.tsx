@@ -1,9 +1,10 @@
 import { Inspector, type SessionPage } from '@zkl/client-sdk/inspect';
 import { isZklError, type Client } from '@zkl/client-sdk/web';
-import { useEffect, useMemo, useState } from 'preact/hooks';
+import { useEffect, useMemo } from 'preact/hooks';
 import { messageOf, plural } from '../format.js';
 import { usePolled } from '../app-shell/poll-while-visible.js';
 import { route } from '../app-shell/router.js';
+import { useKeptState } from '../app-shell/use-kept-state.js';
 import { Empty } from '../ui/empty-state.js';
 import { Pager, usePaging } from '../ui/pager.js';
 import { SearchField } from '../ui/search-field.js';
@@ -22,7 +23,7 @@ export function SessionsPage() {
 }
 
 function SessionList() {
-  const [text, setText] = useState('');
+  const [text, setText] = useKeptState('search', '');
   const paging = usePaging<string>(text);
   const search = useMemo<{ ids?: bigint[]; atMs: number; total: number }>(() => ({ atMs: 0, total: 0 }), [text]);
   const read = async (client: Client, signal: AbortSignal): Promise<SessionPage> => {
@@ -48,7 +49,7 @@ function SessionList() {
           <h1>{page?.total ? `${plural(page.total, 'session')}.` : 'Sessions'}</h1>
           <p class="lead">When a session ends, its ephemeral znodes are deleted and its locks are released.</p>
         </div>
-        <SearchField label="Search client, caller or address" onSearch={setText} />
+        <SearchField label="Search client, caller or address" initial={text} onSearch={setText} />
       </div>
       {error !== undefined && <p class="notice spaced">The sessions could not be read: {messageOf(error)}</p>}
       {page && page.sessions.length > 0 && <SessionTable sessions={page.sessions} />}

@@ -5,11 +5,11 @@ const PAUSE_MS = 250;
 
 export function SearchField({
   label,
-  initial = '',
+  initial,
   onSearch,
 }: {
   readonly label: string;
-  readonly initial?: string;
+  readonly initial: string;
   readonly onSearch: (text: string) => void;
 }) {
   const [text, setText] = useState(initial);
