@@ -1,5 +1,6 @@
 import { Group, PersistentEphemeral, ServiceDirectory } from '@zkl/client-sdk';
 import { expect, vi } from 'vitest';
+import type { Member } from '@zkl/client-sdk/recipes/group';
 import { z } from 'zod';
 import { isPending, refusal, refuseCommits, settle, sleep, timedTests } from './timed-test.js';
 
@@ -102,15 +103,79 @@ it('a view of a service omits invalid instances, and reports each once', async (
   expect([onChange.mock.calls, logged('invalid_data')]).toEqual([[[[{ id: 'a', value: 2 }]]], 2]);
 });
 
-it('a listener that changes an instance or a member does not find its change in the next list', async ({ admin }) => {
-  const [session, group] = [await admin.session(), new Group(admin, '/services/api')];
-  const services = await new ServiceDirectory(admin, '/services', z.object({ url: z.string() })).follow('api');
-  const members = await group.follow();
-  services.onChange((all) => all.forEach(({ value }) => (value.url += '/v1')));
-  members.onChange((all) => all.forEach((member) => Object.assign(member, { data: 'changed' })));
-  for (const name of 'ab') await group.join(session, name, `{"url":"${name}"}`).then(settle);
-  expect(services.instances().map(({ value }) => value.url)).toEqual(['a/v1', 'b/v1']);
-  expect(members.members().map(({ data }) => data)).toEqual(['{"url":"a"}', '{"url":"b"}']);
+const Mail = z.object({ hosts: z.array(z.object({ url: z.string() })) });
+const schemas = {
+  'no schema': undefined,
+  'a schema': Mail,
+  'an asynchronous schema': Mail.refine(() => Promise.resolve(true)),
+  'a schema that returns objects of a class': Mail.transform(({ hosts }) => ({
+    hosts: hosts.map(
+      ({ url }) =>
+        new (class Host {
+          url = url;
+        })(),
+    ),
+  })),
+};
+
+for (const [kind, schema] of Object.entries(schemas))
+  it(`nobody sees what another has changed in a view with ${kind}`, async ({ admin, logged }) => {
+    const view = await new ServiceDirectory<z.infer<typeof Mail>>(admin, '/services', schema).follow('api');
+    const seen: string[] = [];
+    const edit = (all: ReturnType<typeof view.instances>): void => {
+      seen.push(all.map(({ id, value }) => id + value.hosts[0]!.url).join());
+      for (const { value } of (all as (typeof all)[number][]).reverse()) value.hosts[0]!.url += '/v1';
+    };
+    view.onChange(edit);
+    view.onChange(edit);
+    for (const id of 'ba') await admin.put(`/services/api/${id}`, '{"hosts":[{"url":"/"}]}').then(settle);
+    for (const get of [view.instances, () => [view.pickNext()!], view.instances]) edit(get());
+    expect(seen).toEqual(['b/', 'b/', 'a/,b/', 'a/,b/', 'a/,b/', 'b/', 'a/,b/']);
+    expect(logged('callback_failed')).toBe(0);
+  });
+
+it('nobody sees what another has changed in a view of a group', async ({ admin }) => {
+  const [session, group] = [await admin.session(), new Group(admin, '/group')];
+  const view = await group.follow();
+  view.onChange((all) => Object.assign((all as Member[]).pop()!, { data: 'changed' }));
+  for (const name of 'ba') await group.join(session, name, name).then(settle);
+  expect(view.members().map(({ data }) => data)).toEqual(['a', 'b']);
+});
+
+it('a view hands out a value that is nested too deeply to be copied recursively', async ({ admin }) => {
+  await admin.put('/services/api/a', '['.repeat(50_000) + ']'.repeat(50_000));
+  const view = await new ServiceDirectory(admin, '/services').follow('api');
+  expect(Array.isArray(view.pickNext()?.value)).toBe(true);
+});
+
+it('a burst costs a view only the changed values, and few calls of a listener', async ({ admin }) => {
+  const put = (from: number) => Array.from({ length: 100 }, (_, at) => admin.put(`/services/api/${from + at}`, '1'));
+  await Promise.all(put(100));
+  const [validate, onChange] = [vi.fn(() => true), vi.fn()];
+  const view = await new ServiceDirectory(admin, '/services', z.number().refine(validate)).follow('api');
+  view.onChange(onChange);
+  await Promise.all(put(200));
+  await Promise.all(Array.from({ length: 100 }, (_, at) => admin.delete(`/services/api/${100 + at}`)));
+  await settle();
+  expect([validate.mock.calls.length, view.instances().length]).toEqual([200, 100]);
+  expect(onChange).toHaveBeenLastCalledWith(view.instances());
+  expect(onChange.mock.calls.length).toBeLessThan(40);
+});
+
+it('views list what the cluster has, after any changes', async ({ admin }) => {
+  const group = new Group(admin, '/services/api');
+  const [members, services] = [await group.follow(), await new ServiceDirectory(admin, '/services').follow('api')];
+  for (let step = 1; step <= 40; step++) {
+    const path = `/services/api/${(step * step * 7 + step) % 13}`;
+    if (step % 3 === 0 && (await admin.exists(path))) await admin.deleteRecursive(path);
+    else await admin.put(path, step % 5 === 0 ? 'invalid' : `${step}`).then(() => admin.put(`${path}/below`, '0'));
+    await sleep(1);
+    const all = await group.members();
+    expect(members.members()).toEqual(all);
+    expect(services.instances()).toEqual(
+      all.flatMap(({ name, data }) => (data === 'invalid' ? [] : { id: name, value: +data })),
+    );
+  }
 });
 
 it('an announcement warns only if its id stays taken', async ({ admin, client, logged }) => {

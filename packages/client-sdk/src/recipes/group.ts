@@ -2,6 +2,7 @@ import type { Calls } from '../client/api/calls.js';
 import type { Session } from '../client/api/session.js';
 import type { Mirror } from '../base/api/mirror.js';
 import { openMirrorWithRetry } from './internal/retry.js';
+import { childrenAmong, putSorted } from './internal/sorted-children.js';
 import { recipeWrite } from './internal/handover.js';
 import { withParent } from './internal/ownership/own-znode.js';
 import { PersistentEphemeral } from './persistent-ephemeral.js';
@@ -90,14 +91,18 @@ export class Group {
 
   /** Opens a view of the group that is kept up to date. Waits while the cluster is unavailable. */
   async follow(): Promise<GroupView> {
-    const mirror = await openMirrorWithRetry(this.#calls, this.path);
-    return viewOf(mirror, this.path);
+    return viewOf(await openMirrorWithRetry(this.#calls, this.path));
   }
 }
 
-function viewOf(mirror: Mirror, path: string): GroupView {
-  const members = (): readonly Member[] =>
-    mirror.children(path).map((name) => ({ name, data: mirror.get(`${path}/${name}`)?.text() ?? '' }));
+function viewOf(mirror: Mirror): GroupView {
+  const list: Member[] = [];
+  const apply = (paths?: readonly string[]): void => {
+    for (const [name, node] of childrenAmong(mirror, paths)) putSorted(list, name, node && { name, data: node.text() });
+  };
+  apply();
+  mirror.onChange(({ paths }) => apply(paths));
+  const members = (): readonly Member[] => list.map(({ name, data }) => ({ name, data }));
   return {
     members,
     get isCurrent() {

@@ -4,8 +4,10 @@ import { invalidValue, jsonCodec, toCodec, type Codec, type StandardSchema } fro
 import { PersistentEphemeral } from './persistent-ephemeral.js';
 import { diagnosticsOf } from './internal/internals-of.js';
 import { openMirrorWithRetry } from './internal/retry.js';
+import { childrenAmong, putSorted } from './internal/sorted-children.js';
+import { copierOf } from './service-discovery/copier.js';
+import { jsonText } from '../client/typed-znode/json-text.js';
 import { Listeners } from '../engine/shared/listeners.js';
-import type { MirrorNode } from '../base/api/mirror.js';
 import { checkArguments } from '../base/options/call-arguments.js';
 import { draftJson } from '../client/typed-znode/json-draft.js';
 import { requirePath } from '../base/options/path.js';
@@ -16,7 +18,10 @@ export interface Instance<T> {
   readonly value: T;
 }
 
-/** A view of a service's instances that is kept up to date. */
+/**
+ * A view of a service's instances that is kept up to date. Each caller and listener gets copies of
+ * its own. They share only objects of a class that an asynchronous schema has returned.
+ */
 export interface ServiceView<T> extends AsyncDisposable {
   /**
    * Returns the instances, sorted by id. Instances whose data fails to decode or validate are
@@ -87,45 +92,45 @@ export class ServiceDirectory<T> {
   async follow(service: string, calls: Calls = this.#client): Promise<ServiceView<T>> {
     const path = `${this.path}/${service}`;
     const mirror = await openMirrorWithRetry(calls, path);
-    let instances: readonly Instance<T>[] = [];
+    const list: { readonly name: string; readonly copy: () => T }[] = [];
     let next = 0;
-    const listeners = new Listeners<[readonly Instance<T>[]]>(diagnosticsOf(calls), 'onChange', path);
-    // A mirror replaces the object of a znode that changes, so invalid data are reported once.
-    const invalid = new WeakSet<MirrorNode>();
-    const read = async (): Promise<void> => {
-      const all = await Promise.all(
-        mirror.children(path).map(async (id) => {
-          const node = mirror.get(`${path}/${id}`)!;
-          const decoded = invalid.has(node) ? undefined : await this.#decode(node.path, node.data);
-          if (decoded === undefined) invalid.add(node);
-          return decoded === undefined ? [] : [{ id, ...decoded }];
-        }),
-      );
-      instances = all.flat();
+    const listeners = new Listeners<[]>(diagnosticsOf(calls), 'onChange', path);
+    const apply = async (children: ReturnType<typeof childrenAmong>): Promise<void> => {
+      const copiers = await Promise.all(children.map(async ([, node]) => node && this.#decode(node.path, node.data)));
+      children.forEach(([name], at) => putSorted(list, name, copiers[at] && { name, copy: copiers[at] }));
     };
-    let reading = read();
-    mirror.onChange(() => {
-      reading = reading.then(read).then(() => listeners.emit(instances));
+    const changes: ReturnType<typeof childrenAmong>[] = [];
+    // Listeners are called once for all waiting changes, because each call copies the whole list.
+    const applyChanges = async (): Promise<void> => {
+      for (const children of changes.splice(0)) await apply(children);
+      listeners.emit();
+    };
+    let applying = apply(childrenAmong(mirror));
+    mirror.onChange(({ paths }) => {
+      if (changes.push(childrenAmong(mirror, paths)) === 1) applying = applying.then(applyChanges);
     });
-    await reading;
+    await applying;
+    const instanceAt = (at: number): Instance<T> | undefined =>
+      list[at] && { id: list[at].name, value: list[at].copy() };
+    const instances = (): readonly Instance<T>[] => list.map((_, at) => instanceAt(at)!);
     const close = () => mirror.close();
     return {
-      instances: () => instances,
+      instances,
       get isCurrent() {
         return mirror.isCurrent;
       },
-      pickRandom: () => instances[Math.floor(Math.random() * instances.length)],
-      pickNext: () => instances[(next = (next + 1) % Math.max(1, instances.length))],
-      onChange: (callback) => listeners.add(callback),
+      pickRandom: () => instanceAt(Math.floor(Math.random() * list.length)),
+      pickNext: () => instanceAt((next = (next + 1) % Math.max(1, list.length))),
+      onChange: (callback) => listeners.add(() => callback(instances())),
       close,
       [Symbol.asyncDispose]: close,
     };
   }
 
-  /** Reports invalid data, and then resolves with undefined. */
-  async #decode(path: string, data: Uint8Array | null): Promise<{ readonly value: T } | undefined> {
+  /** Resolves with a function that returns copies of the value. Reports invalid data instead. */
+  async #decode(path: string, data: Uint8Array | null): Promise<(() => T) | undefined> {
     try {
-      return { value: await this.#codec.decode(data) };
+      return copierOf(await this.#codec.decode(data), () => outputOf(this.#schema, jsonText(data)) as T | undefined);
     } catch (err) {
       diagnosticsOf(this.#client).report(
         { event: 'invalid_data', path, err },
