@@ -1,9 +1,21 @@
-import { Barrier, DoubleBarrier, Group, withLock, type Client, type ZklError } from '@zkl/client-sdk';
+import { Barrier, DoubleBarrier, Group, withLock, type Client, type Session, type ZklError } from '@zkl/client-sdk';
 import { expect, vi } from 'vitest';
 import { isPending, overflowHistory, refusal, settle, SHORT_HISTORY, sleep, timedTests } from './timed-test.js';
 
 const it = timedTests(SHORT_HISTORY);
 const participant = async (client: Client, size = 2) => new DoubleBarrier(await client.session(), '/round', size);
+
+/** Runs `meanwhile` before the session receives the response to its next read of the barrier. */
+function afterNextRead(session: Session, meanwhile: () => Promise<unknown>): void {
+  const read = session.multiRead.bind(session);
+  vi.spyOn(session, 'multiRead').mockImplementationOnce((...given) => read(...given).finally(meanwhile));
+}
+
+/** Adds an entry whose owner confirms nothing. Entries of 0.14 have no data. */
+async function addEntry(session: Session, data: string | null): Promise<string> {
+  await session.put('/round/members', '');
+  return (await session.create('/round/members/member-', data, { mode: 'ephemeralSequential' })).path;
+}
 
 it('only an ephemeral barrier ends with its session', async ({ admin, childrenOf }) => {
   const session = await admin.session();
@@ -150,7 +162,7 @@ it('neither a participant that gave up nor another znode opens a double barrier'
 
 it('a participant that has missed changes waits until the barrier is open', async ({ admin, sessions }) => {
   const [first, second] = [await participant(admin), await participant(admin)];
-  vi.spyOn(sessions[0]!, 'exists').mockImplementationOnce(() => overflowHistory(admin).then(() => undefined));
+  afterNextRead(sessions[0]!, () => overflowHistory(admin));
   const entering = first.enter();
   expect(await isPending(entering)).toBe(true);
   await Promise.all([entering, second.enter()]);
@@ -161,33 +173,21 @@ it('a participant that has missed changes waits until the barrier is open', asyn
 
 it('a participant that has missed the opening of the barrier enters', async ({ admin, sessions }) => {
   const first = await participant(admin);
-  vi.spyOn(sessions[0]!, 'exists').mockImplementation(async (path) => {
-    if (path !== '/round/open') return admin.exists(path);
-    vi.restoreAllMocks();
-    await settle();
-    await admin.create('/round/open');
-    await overflowHistory(admin);
-    return undefined;
-  });
+  afterNextRead(sessions[0]!, () => admin.create('/round/open').then(() => overflowHistory(admin)));
   await first.enter({ timeoutMs: 10_000 });
 });
 
 it('the end of the previous round does not release a participant', async ({ admin, sessions }) => {
   const first = await participant(admin);
   await admin.put('/round/open', '');
-  vi.spyOn(sessions[0]!, 'exists').mockImplementation(async (path) => {
-    if (path === '/round/open') await admin.delete(path);
-    return admin.exists(path);
-  });
+  afterNextRead(sessions[0]!, () => admin.delete('/round/open'));
   await expect(first.enter({ timeoutMs: 1_000 })).rejects.toMatchObject({ name: 'TimeoutError' });
 });
 
 it('a leave that resolves late does not end the next round', async ({ admin, sessions, childrenOf }) => {
   const only = await participant(admin, 1);
   await only.enter();
-  vi.spyOn(sessions[0]!, 'listChildren').mockImplementationOnce((path) =>
-    admin.listChildren(path).finally(() => sleep(1_000)),
-  );
+  afterNextRead(sessions[0]!, () => sleep(1_000));
   const late = only.leave();
   await settle();
   await only.leave();
@@ -248,12 +248,7 @@ it('a participant that crashes and enters again during the count counts once', a
     Promise.all([1, 2].map(() => dead.create('/round/members/member-', null, { mode: 'ephemeralSequential' })));
   await admin.put('/round/members', '');
   await addEntries();
-  vi.spyOn(session, 'exists').mockImplementation(async (path) => {
-    if (path !== '/round/open') return admin.exists(path);
-    vi.restoreAllMocks();
-    await settle().then(addEntries);
-    return undefined;
-  });
+  afterNextRead(session, addEntries);
   const entering = new DoubleBarrier(session, '/round', 3).enter({ timeoutMs: 1_000 });
   await expect(entering).rejects.toMatchObject({ name: 'TimeoutError' });
 });
@@ -265,36 +260,109 @@ it('nobody waits in `leave` for a participant that gave up', async ({ admin }) =
   expect(await isPending(Promise.all(pair.map((each) => each.leave())))).toBe(false);
 });
 
-it('a participant does not read the members at each arrival', async ({ admin }) => {
-  const session = await admin.session();
-  const get = vi.spyOn(session, 'get');
-  const entering = [new DoubleBarrier(session, '/round', 6).enter()];
-  while (entering.length < 6) {
-    await settle();
-    entering.push((await participant(admin, 6)).enter());
+for (const order of ['the same', 'the opposite'])
+  it(`a round costs each participant little if they leave in ${order} order`, async ({ admin, sessions }) => {
+    const size = 24;
+    const all = await Promise.all(Array.from({ length: size }, () => participant(admin, size)));
+    let events = 0;
+    for (const session of sessions) {
+      const watch = session.watch.bind(session);
+      vi.spyOn(session, 'watch').mockImplementation((path, options) => {
+        const [own, twin] = [watch(path, options), watch(path, options)];
+        twin.forEach(() => void (events += 1)).catch(() => undefined);
+        const close = own.close.bind(own);
+        return Object.assign(own, { close: () => [close(), twin.close()] });
+      });
+    }
+    const [reads, listings] = (['multiRead', 'children'] as const).map((call) =>
+      sessions.map((session) => vi.spyOn(session, call)),
+    );
+    for (const call of ['enter', 'leave'] as const) {
+      const calls = [];
+      for (const each of call === 'leave' && order === 'the opposite' ? all.toReversed() : all) {
+        calls.push(each[call]());
+        await sleep(1);
+      }
+      await Promise.all(calls);
+    }
+    expect(events).toBeLessThan(7 * size);
+    expect(Math.max(...reads!.map(({ mock }) => mock.calls.length))).toBeLessThan(10);
+    expect(listings!.flatMap(({ mock }) => mock.calls).length).toBeLessThan(7);
+  });
+
+it('a burst of arrivals at a barrier that dead entries fill is confirmed together', async ({ admin }) => {
+  const [size, dead] = [20, await admin.session()];
+  await Promise.all(Array.from({ length: size }, () => addEntry(dead, 'admits')));
+  const entering = [];
+  for (const each of await Promise.all(Array.from({ length: size }, () => participant(admin, size)))) {
+    entering.push(each.enter());
+    await sleep(1);
   }
   await Promise.all(entering);
-  expect(get).toHaveBeenCalledTimes(2);
+  const { children } = await admin.listChildren('/round/members', { withStat: true });
+  expect(Math.max(...children.map(({ stat }) => stat!.version))).toBeLessThan(4);
 });
 
-it('a participant that has left does not read the members at each departure', async ({ admin }) => {
-  const session = await admin.session();
-  const others = await Promise.all(Array.from({ length: 5 }, () => participant(admin, 6)));
-  const all = [...others, new DoubleBarrier(session, '/round', 6)];
-  const entering = [];
-  for (const each of all) {
-    entering.push(each.enter());
-    await settle();
-  }
-  await Promise.all(entering);
-  const reads = vi.spyOn(session, 'listChildren');
-  const leaving = [];
-  for (const each of all.reverse()) {
-    leaving.push(each.leave());
-    await settle();
-  }
-  await Promise.all(leaving);
-  expect(reads).toHaveBeenCalledTimes(2);
+it('the barrier opens although its newest participant has crashed', async ({ admin, sessions }) => {
+  const [first, second, dead] = [await participant(admin), await participant(admin), await admin.session()];
+  const entering = first.enter({ timeoutMs: 1_000 });
+  await settle();
+  for (const session of sessions.slice(0, 2)) afterNextRead(session, () => addEntry(dead, 'admits').then(settle));
+  await Promise.all([entering, second.enter({ timeoutMs: 1_000 })]);
+});
+
+it('the barrier opens although another child has taken the number of its last entry', async ({ admin }) => {
+  const entering = (await participant(admin)).enter({ timeoutMs: 1_000 });
+  await settle();
+  await admin.create('/round/members/note');
+  await Promise.all([entering, (await participant(admin)).enter({ timeoutMs: 1_000 })]);
+});
+
+it('a participant of 0.14 that arrives last needs only to create its entry', async ({ admin }) => {
+  const entering = (await participant(admin)).enter();
+  await settle();
+  await addEntry(await admin.session(), null);
+  expect(await isPending(entering)).toBe(false);
+});
+
+it('`leave` resolves when the last participant dies after the first that waited', async ({ admin, sessions }) => {
+  const [first, second, last] = [await participant(admin, 3), await participant(admin, 3), await participant(admin, 3)];
+  await Promise.all([first.enter(), second.enter(), last.enter()]);
+  first.leave().catch(() => undefined);
+  await settle();
+  const leaving = second.leave();
+  await settle();
+  await sessions[0]!.close();
+  expect(await isPending(leaving)).toBe(true);
+  await sessions[2]!.close();
+  expect(await isPending(leaving)).toBe(false);
+});
+
+it('the last to leave does not wait for one that has crashed in `leave`', async ({ admin, client, cluster }) => {
+  const crashing = client();
+  const [first, last] = [await participant(crashing), await participant(admin)];
+  await Promise.all([first.enter(), last.enter()]);
+  first.leave().catch(() => undefined);
+  await settle();
+  cluster.isolate(crashing);
+  expect(await isPending(last.leave())).toBe(false);
+});
+
+it('`leave` needs no space in a quota', async ({ admin }) => {
+  const [first, last] = [await participant(admin), await participant(admin)];
+  await Promise.all([first.enter(), last.enter()]);
+  await admin.setQuota('/round', { countHard: 1 });
+  const leaving = first.leave();
+  expect(await isPending(leaving)).toBe(true);
+  await Promise.all([leaving, last.leave()]);
+});
+
+it('a barrier leaves no znode behind', { tags: 'slow' }, async ({ admin, childrenOf }) => {
+  const pair = [await participant(admin), await participant(admin)];
+  await Promise.all(pair.map((each) => each.enter()));
+  await Promise.all([pair[0]!.leave(), settle().then(() => pair[1]!.leave())]);
+  await sleep(60_000);
+  expect(await childrenOf('/')).toEqual([]);
 });
 
 it('a participant of 0.13 counts without a confirmation', async ({ admin }) => {
@@ -308,10 +376,12 @@ it('a participant of 0.13 counts without a confirmation', async ({ admin }) => {
 it('a group that enters while the previous round is being closed leaves together', async ({ admin, sessions }) => {
   const [previous, fast, slow] = [await participant(admin, 1), await participant(admin), await participant(admin)];
   await previous.enter();
-  // The response that shows the empty barrier arrives late.
-  vi.spyOn(sessions[0]!, 'listChildren').mockImplementationOnce((path) =>
-    admin.listChildren(path).finally(() => sleep(100)),
-  );
+  // The listing that shows the empty barrier arrives late.
+  const list = sessions[0]!.children.bind(sessions[0]);
+  vi.spyOn(sessions[0]!, 'children').mockImplementationOnce(async function* (path, options) {
+    yield* list(path, options);
+    await sleep(100);
+  });
   const closing = previous.leave();
   await settle();
   await Promise.all([fast.enter(), slow.enter(), closing]);
@@ -347,4 +417,27 @@ it('a replacement enters a round of participants of 0.14, which admit nobody', a
   await (await admin.session()).create('/round/members/member-', null, { mode: 'ephemeralSequential' });
   await admin.create('/round/open');
   expect(await isPending((await participant(admin)).enter())).toBe(false);
+});
+
+it('a replacement enters a round whose participants of 0.14 are all leaving', async ({ admin, client, cluster }) => {
+  const crashing = client();
+  const entering = (await participant(crashing)).enter();
+  await settle();
+  const old = await addEntry(await admin.session(), null);
+  await entering;
+  await admin.delete(old);
+  cluster.isolate(crashing);
+  expect(await isPending((await participant(admin)).enter())).toBe(false);
+});
+
+it('an admission that overtakes the end of a round keeps it open', async ({ admin, sessions }) => {
+  const only = await participant(admin, 1);
+  await only.enter();
+  const list = sessions[0]!.children.bind(sessions[0]);
+  vi.spyOn(sessions[0]!, 'children').mockImplementationOnce(async function* (path, options) {
+    yield* list(path, options);
+    await addEntry(await admin.session(), 'admits');
+    await admin.set('/round/open', 'admits');
+  });
+  expect(await isPending(only.leave({ timeoutMs: 1_000 }))).toBe(true);
 });

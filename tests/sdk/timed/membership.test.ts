@@ -129,7 +129,9 @@ for (const [kind, schema] of Object.entries(schemas))
     view.onChange(edit);
     view.onChange(edit);
     for (const id of 'ba') await admin.put(`/services/api/${id}`, '{"hosts":[{"url":"/"}]}').then(settle);
-    for (const get of [view.instances, () => [view.pickNext()!], view.instances]) edit(get());
+    edit(view.instances());
+    edit([view.pickNext()!]);
+    edit(view.instances());
     expect(seen).toEqual(['b/', 'b/', 'a/,b/', 'a/,b/', 'a/,b/', 'b/', 'a/,b/']);
     expect(logged('callback_failed')).toBe(0);
   });

@@ -1,0 +1,76 @@
+/** Reads of a barrier's znodes, and waits for their next change. */
+import type { Child, Stat } from '../../base/api/results.js';
+import type { WatchEvent, WatchOptions } from '../../base/api/watch.js';
+import { isZklError } from '../../base/api/zkl-error.js';
+import { IGNORED_BY_HANDOVERS } from '../../base/call-markers/ignored-by-handovers.js';
+import { joinSignals } from '../../base/signals/join-signals.js';
+import type { Session } from '../../client/api/session.js';
+import { RECIPE_CALL_OPTIONS } from '../internal/ownership/own-znode.js';
+import { untilEvent } from '../internal/until-aborted.js';
+import { contenderOf } from '../lock-queue/entries-ahead.js';
+import { MEMBERS, OPEN } from './znode-layout.js';
+
+/** A call of `enter` or `leave`. */
+export interface BarrierCall {
+  readonly session: Session;
+  readonly path: string;
+  readonly signal: AbortSignal;
+}
+
+/** The barrier at one zxid. */
+export interface State {
+  readonly zxid: bigint;
+  readonly open: Stat | undefined;
+  readonly members: Stat | undefined;
+}
+
+export async function readState({ session, path, signal }: BarrierCall): Promise<State> {
+  const reads = [{ exists: path + OPEN }, { exists: path + MEMBERS }];
+  const { answers, zxid } = await session.multiRead(reads, { ...RECIPE_CALL_OPTIONS, signal });
+  const [open, members] = answers.map((answer) => {
+    if (answer.kind === 'failed') throw answer.error;
+    return answer.stat;
+  });
+  return { zxid, open, members };
+}
+
+export async function listEntries({ session, path, signal }: BarrierCall): Promise<(Child & Stat)[]> {
+  const entries: (Child & Stat)[] = [];
+  try {
+    for await (const child of session.children(path + MEMBERS, { ...RECIPE_CALL_OPTIONS, signal, withStat: true }))
+      if (contenderOf(child) !== undefined) entries.push({ ...child, ...child.stat! });
+  } catch (error) {
+    if (!isZklError(error, 'NO_NODE')) throw error;
+  }
+  return entries;
+}
+
+/** What to watch, and which event to wait for. Default: any. */
+export type Awaited = readonly [path: string, options: WatchOptions, isAwaited?: (event: WatchEvent) => boolean];
+
+/**
+ * Waits for one of the awaited changes after the zxid `from`, or until one may have been missed.
+ * Resolves with false after the timeout.
+ */
+export async function untilChange(
+  { session, signal }: BarrierCall,
+  from: bigint,
+  all: readonly Awaited[],
+  timeoutMs?: number,
+): Promise<boolean> {
+  const limit = joinSignals([signal], timeoutMs);
+  const common = { ...IGNORED_BY_HANDOVERS, from, signal: limit.signal, reportGaps: true };
+  const watches = all.map(([path, options]) => session.watch(path, { ...common, ...options }));
+  const waits = all.map(([, , isAwaited = () => true], at) =>
+    untilEvent(watches[at]!, (event) => event.type === 'reset' || isAwaited(event), signal),
+  );
+  try {
+    return await Promise.race(waits).then(() => true);
+  } catch (error) {
+    if (signal.aborted || !limit.signal.aborted) throw error;
+    return false;
+  } finally {
+    limit.release();
+    for (const watch of watches) watch.close();
+  }
+}
