@@ -51,8 +51,8 @@ it('a consumer that has waited for another does not use its first listing', asyn
   await settle();
   const writes = vi.spyOn(other, 'transaction');
   const items = await Promise.all([taking, new Queue(other, '/queue').take()]);
-  // The join, one claim, and the release.
-  expect([items.map((item) => item.text()), writes.mock.calls.length]).toEqual([['a', 'b'], 3]);
+  // The join, and one claim, which also deletes the entry.
+  expect([items.map((item) => item.text()), writes.mock.calls.length]).toEqual([['a', 'b'], 2]);
 });
 
 it('a consumer that has missed changes reads the queue again', async ({ admin }) => {

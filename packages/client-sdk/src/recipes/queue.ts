@@ -9,18 +9,18 @@ import type { Session } from '../client/api/session.js';
 import { dispose, joinSignals } from '../base/signals/join-signals.js';
 import { SignalCarrier } from '../engine/work/run-user-function.js';
 import { SessionHolding, type AcquireOptions, type Holding } from './internal/ownership/holding.js';
-import { untilFirst } from './lock-queue/contender.js';
+import { Contender } from './lock-queue/contender.js';
 import {
   ensureParent,
   releaseZnode,
   RECIPE_CALL_OPTIONS,
-  sendNow,
   withParent,
   type OwnZnode,
 } from './internal/ownership/own-znode.js';
 import { diagnosticsOf } from './internal/internals-of.js';
 import { pause } from './internal/retry.js';
 import { DeletionWatch, type OnLoss } from './internal/ownership/deletion-watch.js';
+import { Taker, type Claim } from './queue/taker.js';
 import { ITEM_PREFIX } from './queue/znode-layout.js';
 import { QUEUE_PAGE_SIZE, queueOf } from './lock-queue/entries-ahead.js';
 import { waitLimitOf, reasonOf, untilAborted } from './internal/until-aborted.js';
@@ -53,6 +53,7 @@ export interface QueueItem extends Holding {
 const RETRY_MS_MIN = 10;
 const RETRY_MS_MAX = 250;
 const PAGE_SIZE_MAX = 1_000;
+const TAKERS = { call: 'take', prefix: LOCK_ENTRY_PREFIX, isInternal: true, checksOwnEntry: true };
 
 /** The unclaimed items of one page, oldest first. */
 interface FreeItems {
@@ -96,7 +97,8 @@ export async function enqueue(calls: Calls, path: string, data: DataInput): Prom
  * Guarantees: no item is lost once `put` has resolved. At most one live consumer holds an item at a
  * time. The item returns to the queue if it is released or its consumer's session ends. Items are
  * delivered first in, first out, except for returned items. Consumers are served in order of
- * arrival, and a new item wakes only one of them.
+ * arrival, and a new item wakes only one of them. Consecutive calls of `take` on one session are
+ * served together, whereas different sessions take turns.
  *
  * Not guaranteed: that an item is processed only once. Delivery is at least once: if a consumer
  * dies after the work but before `acknowledge`, the next consumer gets the item. `acknowledge`
@@ -108,7 +110,7 @@ export class Queue {
   readonly #session: Session;
   /** The number of calls of `take` in progress. */
   #takes = 0;
-  /** The number of claims at the last listing. A page must reach beyond their items. */
+  /** The number of claims, as far as it is known. A page must reach beyond their items. */
   #claims = 0;
 
   constructor(session: Session, path: string) {
@@ -128,36 +130,55 @@ export class Queue {
     const { signal } = limit;
     // Consumers queue for a lock, and only its holder watches the items. A new item therefore wakes
     // one consumer.
-    const takers = { call: 'take', parentPath: `${this.path}/takers`, prefix: LOCK_ENTRY_PREFIX, isInternal: true };
-    const joining = untilFirst(this.#session, takers, { signal });
+    const takers = { ...TAKERS, parentPath: `${this.path}/takers` };
+    const join = (): Promise<Contender> => Contender.join(this.#session, takers, signal, true);
+    const joining = join();
     // This listing saves a round trip if the lock is free. After a wait it would be out of date.
     const early = this.#takes++ === 0 ? this.#look(undefined) : undefined;
     early?.catch(() => undefined);
     using _ = { [dispose]: () => (this.#takes -= 1) };
-    const contender = await joining;
-    const first = contender.hold();
     using either = joinSignals([signal, this.#session.signal]);
-    const taking = this.#next(either.signal, contender.countBefore === 0 ? early : undefined);
+    let item: ClaimedItem | undefined;
     try {
-      const item = await untilAborted(taking, either.signal);
-      // The next consumer need not wait for this client's watches.
-      first.releaseAtOnce().catch(() => undefined);
+      item = await this.#takeWith(await joining, either.signal, early);
+      while (item === undefined) item = await this.#takeWith(await join(), either.signal, undefined);
       await takeOver(this.#session, this.path, { signal });
       return item;
     } catch (error) {
-      taking.then((late) => late.release()).catch(() => undefined);
+      item?.release().catch(() => undefined);
       throw reasonOf(error, signal, this.#session.signal);
-    } finally {
-      // Release in the background: the caller need not wait, whether it got an item or gave up.
-      sendNow(this.#session, first.releaseAtOnce());
     }
   }
 
-  async #next(signal: AbortSignal, early: Promise<FreeItems> | undefined): Promise<QueueItem> {
+  /** Undefined if another client has deleted the entry. */
+  async #takeWith(
+    entry: Contender,
+    signal: AbortSignal,
+    early: Promise<FreeItems> | undefined,
+  ): Promise<ClaimedItem | undefined> {
+    using taker = new Taker(this.#session, this.path, entry, signal);
+    // Another call may send the claim, but the item belongs to the async context of this one.
+    const taking = taker.result.promise.then((claim) => claim && new ClaimedItem(this.#session, claim));
+    this.#serve(taker, entry.countBefore === 0 ? early : undefined).catch(taker.result.reject);
+    try {
+      return await untilAborted(taking, signal);
+    } catch (error) {
+      entry.abandon();
+      taking.then((late) => late?.release()).catch(() => undefined);
+      throw error;
+    }
+  }
+
+  /** Settles the taker's result, or throws while no claim of the taker is in flight. */
+  async #serve(taker: Taker, early: Promise<FreeItems> | undefined): Promise<void> {
+    const { entry, signal } = taker;
+    if (await taker.wasServed) return;
+    signal.throwIfAborted();
+    if (!(await entry.untilFree(signal))) return taker.result.resolve(undefined);
     let delayMs = RETRY_MS_MIN;
     for (let firstPage = early; ; firstPage = undefined) {
-      const found = await this.#claimOldest(signal, firstPage);
-      if (found instanceof ClaimedItem) return found;
+      const found = await this.#claimOldest(taker, firstPage);
+      if (found === undefined) return;
       const { refusal, emptyAt } = found;
       if (emptyAt !== undefined) await this.#untilChange(emptyAt, signal);
       if (refusal === undefined) continue;
@@ -178,7 +199,9 @@ export class Queue {
     );
   }
 
-  async #claimOldest(signal: AbortSignal, firstPage: Promise<FreeItems> | undefined): Promise<ClaimedItem | NoClaim> {
+  /** Undefined if the taker has its result. */
+  async #claimOldest(taker: Taker, firstPage: Promise<FreeItems> | undefined): Promise<NoClaim | undefined> {
+    const { signal } = taker;
     let firstZxid: bigint | undefined;
     let failure: NoClaim | undefined;
     let startAfter: string | undefined;
@@ -188,10 +211,12 @@ export class Queue {
         this.#look(startAfter));
       // An item of the first page can be released while the later pages are read.
       firstZxid ??= zxid;
-      for (const name of free) {
+      for (const [at, name] of free.entries()) {
         signal.throwIfAborted();
-        const claim = await this.#claim(name, lacksClaims);
-        if (claim instanceof ClaimedItem) return claim;
+        const claiming = this.#claim(taker, name, lacksClaims);
+        this.#claimForFollowers(taker, free, at);
+        const claim = await claiming;
+        if (claim === undefined) return undefined;
         const isRace = claim.code === 'NO_NODE' || claim.code === 'NODE_EXISTS';
         failure = { refusal: isRace ? failure?.refusal : claim.code };
         if (!claim.isOfItem) return failure;
@@ -199,6 +224,16 @@ export class Queue {
       startAfter = next;
     } while (startAfter !== undefined);
     return failure ?? { emptyAt: firstZxid };
+  }
+
+  /** Pipelines claims of the items after `free[firstAt]`, for the takers that follow `first`. */
+  #claimForFollowers(first: Taker, free: readonly string[], firstAt: number): void {
+    for (let at = firstAt + 1, taker = first; at < free.length; at++) {
+      const previous = { entry: taker.entry.path, claim: `${this.path}/claims/${free[at - 1]}` };
+      const follower = taker.serveFollower(async (next) => !(await this.#claim(next, free[at]!, false, previous)));
+      if (follower === undefined) return;
+      taker = follower;
+    }
   }
 
   /** Waits until an item has been added or released after the zxid `from`. */
@@ -238,19 +273,36 @@ export class Queue {
     return { free, lacksClaims: claims === undefined, zxid, next };
   }
 
-  async #claim(name: string, lacksClaims: boolean): Promise<ClaimedItem | FailedClaim> {
+  /**
+   * Replaces the taker's entry with a claim, in one write. Undefined if the taker has its result.
+   *
+   * @param previous - The paths of the claim that was sent just before. Unless that one succeeds,
+   *   this one must fail, or it would overtake an earlier consumer or an older item.
+   */
+  async #claim(
+    taker: Taker,
+    name: string,
+    lacksClaims: boolean,
+    previous?: { readonly entry: string; readonly claim: string },
+  ): Promise<FailedClaim | undefined> {
+    const { path, czxid } = taker.entry;
     const item = `${this.path}/items/${name}`;
     const claims = `${this.path}/claims`;
     const claim = `${claims}/${name}`;
-    const claiming = this.#session.transaction().get(item);
+    const claiming = this.#session.transaction().when(path, { czxid }).get(item);
     if (lacksClaims) claiming.create(claims, null, { ...IMPLICIT_CONTAINER, ifAbsent: true });
-    const result = await claiming.create(claim, null, { mode: 'ephemeral' }).run(RECIPE_CALL_OPTIONS);
+    if (previous !== undefined) claiming.checkAbsent(previous.entry).check(previous.claim);
+    claiming.create(claim, null, { mode: 'ephemeral' }).delete(path);
+    const result = await claiming.otherwise().run(RECIPE_CALL_OPTIONS);
+    if (result.branch === 'else') return void taker.result.resolve(undefined);
     const [got] = result.results;
     // If the parent was refused, as by a quota, this throws the reason.
     if (lacksClaims && result.results.findIndex(({ kind }) => kind === 'failed') === 1)
       await ensureParent(this.#session, claims);
-    if (result.committed && got?.kind === 'got')
-      return new ClaimedItem(this.#session, item, { path: claim, czxid: result.zxid }, got.data);
+    if (result.committed && got?.kind === 'got') {
+      this.#claims += 1;
+      return void taker.result.resolve({ path: claim, czxid: result.zxid, item, data: got.data });
+    }
     const code = result.results.find((step) => step.kind === 'failed')?.code ?? 'PROTOCOL';
     return { code, isOfItem: got?.kind === 'failed' || code === 'NODE_EXISTS' };
   }
@@ -265,7 +317,7 @@ class ClaimedItem extends SignalCarrier implements QueueItem {
   readonly #holding: SessionHolding;
   #acknowledged = false;
 
-  constructor(session: Session, item: string, claim: OwnZnode, data: Uint8Array | null) {
+  constructor(session: Session, { item, data, ...claim }: Claim) {
     super(() => this.#holding.signal);
     this.#session = session;
     this.#item = item;
