@@ -1,4 +1,4 @@
-import { enqueue, Queue, type Client } from '@zkl/client-sdk';
+import { enqueue, Queue, type Client, type Session } from '@zkl/client-sdk';
 import { expect, vi } from 'vitest';
 import { isPending, overflowHistory, refusal, settle, SHORT_HISTORY, sleep, timedTests } from './timed-test.js';
 
@@ -131,4 +131,77 @@ it('take paces a claim that a quota refuses, warns once, and gets the oldest ite
   expect(logged('recipe_failed')).toBe(1);
   await first.acknowledge();
   expect((await taking).text()).toBe('b');
+});
+
+it('enqueue pipelines the creates of very deep parents', async ({ admin, childrenOf }) => {
+  const path = '/deep'.repeat(100);
+  const creates = vi.spyOn(admin, 'create');
+  await enqueue(admin, path, 'a');
+  expect(creates.mock.settledResults.filter(({ type }) => type === 'rejected')).toHaveLength(1);
+  expect(await childrenOf(`${path}/items`)).toHaveLength(1);
+});
+
+/** Starts one `take` for each session, in order of arrival. The result has their items so far. */
+async function lineUp(...sessions: Session[]): Promise<(string | undefined)[]> {
+  const texts: (string | undefined)[] = sessions.map(() => undefined);
+  for (const [at, session] of sessions.entries()) {
+    new Queue(session, '/queue').take().then(
+      (item) => (texts[at] = item.text()),
+      () => undefined,
+    );
+    await settle();
+  }
+  return texts;
+}
+
+/** Adds an item for each letter, all in one write. */
+async function putAll(admin: Client, letters: string): Promise<void> {
+  await admin.put('/queue/items', '');
+  const steps = admin.transaction();
+  for (const letter of letters) steps.create('/queue/items/item-', letter, { sequential: true });
+  await steps.commit();
+  await settle();
+}
+
+it('concurrent takes of a session share one listing, and start in order', async ({ admin }) => {
+  const session = await admin.session();
+  await putAll(admin, 'abcdefghij');
+  const [reads, writes] = [vi.spyOn(session, 'multiRead'), vi.spyOn(session, 'transaction')];
+  const queue = new Queue(session, '/queue');
+  const started: string[] = [];
+  await Promise.all(Array.from({ length: 9 }, () => queue.take().then((item) => started.push(item.text()))));
+  expect([started.join(''), reads.mock.calls.length, writes.mock.calls.length]).toEqual(['abcdefghi', 1, 2 * 9]);
+  expect((await admin.get('/queue/claims')).stat.numChildren).toBe(9);
+});
+
+it("takes of one session do not overtake another session's", async ({ admin }) => {
+  const [one, other] = [await admin.session(), await admin.session()];
+  const texts = await lineUp(one, one, other, one, other);
+  await putAll(admin, 'abcd');
+  expect(texts).toEqual(['a', 'b', 'c', 'd', undefined]);
+});
+
+it('a take does not overtake one of its session that has lost an item to a rival', async ({ admin }) => {
+  const session = await admin.session();
+  const texts = await lineUp(session, session);
+  const rival = () => admin.put('/queue/claims/item-0000000000', '');
+  vi.spyOn(session, 'multiRead').mockImplementationOnce((reads) => admin.multiRead(reads).finally(rival));
+  await putAll(admin, 'ab');
+  expect(texts).toEqual(['b', undefined]);
+});
+
+it('a take whose entry is deleted joins again, and the next one gets the oldest item', async ({ admin }) => {
+  const session = await admin.session();
+  const texts = await lineUp(session, session, session);
+  await admin.delete('/queue/takers/lock-0000000001');
+  await putAll(admin, 'abc');
+  expect(texts).toEqual(['a', 'c', 'b']);
+});
+
+it("a take leaves another's entry alone that has the name of its own", async ({ admin }) => {
+  const texts = await lineUp(await admin.session());
+  await admin.deleteRecursive('/queue');
+  const later = await lineUp(await admin.session());
+  await putAll(admin, 'a');
+  expect([texts, later]).toEqual([[undefined], ['a']]);
 });

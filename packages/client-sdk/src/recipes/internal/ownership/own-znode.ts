@@ -1,3 +1,4 @@
+import { PARENTS_DEPTH_MAX } from '@zkl/wire';
 import type { Calls } from '../../../client/api/calls.js';
 import { isZklError, makeError } from '../../../base/api/zkl-error.js';
 import type { CallOptions, CreateOptions } from '../../../base/api/call-options.js';
@@ -74,14 +75,18 @@ export async function withParent<T>(
   calls: Pick<Calls, 'create'>,
   path: string,
   write: () => Promise<T>,
-  options?: CallOptions,
+  options: CallOptions = RECIPE_CALL_OPTIONS,
 ): Promise<T> {
   for (;;) {
     try {
       return await write();
     } catch (error) {
-      const parentPath = isZklError(error, 'NO_NODE') ? ancestorsOf(path).at(-1) : undefined;
+      const ancestors = isZklError(error, 'NO_NODE') ? ancestorsOf(path) : [];
+      const parentPath = ancestors.at(-1);
       if (parentPath === undefined) throw error;
+      // `ensureParent` needs two round trips for each missing level. It reports what fails here.
+      if (ancestors.length >= PARENTS_DEPTH_MAX)
+        await Promise.allSettled(ancestors.map((ancestor) => createContainer(calls, ancestor, options)));
       await ensureParent(calls, parentPath, options);
     }
   }
