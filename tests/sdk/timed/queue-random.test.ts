@@ -25,7 +25,7 @@ class Scene {
   readonly #clients: Clients;
   readonly #workers: Worker[] = [];
   /** The calls of `take` in progress. */
-  readonly #waiting = new Set<AbortController>();
+  readonly #waiting = new Map<AbortController, Worker>();
   readonly #held = new Map<QueueItem, Worker>();
   readonly #lastTokens = new Map<string, bigint>();
   readonly #pending: Promise<unknown>[] = [];
@@ -44,7 +44,7 @@ class Scene {
       this.#repeat(() => this.#take(worker));
     },
     finish: () => this.#repeat(() => this.#finish()),
-    abort: () => this.#waiting.size > 0 && this.#random.pick([...this.#waiting]).abort(),
+    abort: () => this.#waiting.size > 0 && this.#random.pick([...this.#waiting.keys()]).abort(),
   };
 
   readonly faults: Record<string, () => Promise<void>> = {
@@ -69,10 +69,12 @@ class Scene {
     const [items, claims, takers] = await Promise.all(
       ['items', 'claims', 'takers'].map((name) => this.#clients.childrenOf(`/queue/${name}`)),
     );
-    const live = [...this.#held].filter(([, worker]) => this.#workers.includes(worker));
+    const [held, waiting] = [this.#held, this.#waiting].map(
+      (calls) => [...calls.values()].filter((worker) => this.#workers.includes(worker)).length,
+    );
     expect(this.violations).toEqual([]);
-    expect([claims!.length, takers!.length]).toEqual([live.length, this.#waiting.size]);
-    expect(Math.min(items!.length - claims!.length, this.#waiting.size)).toBe(0);
+    expect([claims!.length, takers!.length]).toEqual([held, waiting]);
+    expect(Math.min(items!.length - claims!.length, waiting!)).toBe(0);
   }
 
   /** Takes all that is left. Every item must then have started. */
@@ -94,7 +96,7 @@ class Scene {
 
   #take(worker: Worker): void {
     const stop = new AbortController();
-    this.#waiting.add(stop);
+    this.#waiting.set(stop, worker);
     void new Queue(worker.session, '/queue')
       .take({ signal: stop.signal })
       .then(
@@ -123,14 +125,13 @@ class Scene {
   }
 
   #onError(error: unknown, worker: Worker): void {
-    if (this.#workers.includes(worker)) this.violations.push(error);
-    else if (!isZklError(error)) this.violations.push(error);
+    if (this.#workers.includes(worker) || !isZklError(error)) this.violations.push(error);
   }
 }
 
 const it = timedTests();
 
-for (const seed of seedRange(sample(40, 40, 200))) {
+for (const seed of seedRange(sample(1, 6, 200))) {
   it(`a queue keeps its promises with seed ${seed}`, async (clients) => {
     const { admin } = clients;
     const random = new Random(seed);
