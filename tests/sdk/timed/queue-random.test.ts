@@ -141,7 +141,9 @@ for (const seed of seedRange(sample(1, 6, 200))) {
     await admin.put('/queue/claims', '');
     const claimed = new Set<string>();
     const claims = admin.watch('/queue/claims', { scope: 'subtree', types: ['created'], from: zxid });
-    void claims.forEach((event) => void (event.type === 'created' && /\d$/.test(event.path) && claimed.add(event.path)));
+    void claims.forEach(
+      (event) => void (event.type === 'created' && /\d$/.test(event.path) && claimed.add(event.path)),
+    );
     for (let left = random.between(1, 3); left > 0; left--) await scene.addWorker();
     for (let phase = 0; phase < PHASES; phase++) {
       for (let left = random.between(2, 8); left > 0; left--) {

@@ -205,3 +205,26 @@ it("a take leaves another's entry alone that has the name of its own", async ({ 
   await putAll(admin, 'a');
   expect([texts, later]).toEqual([[undefined], ['a']]);
 });
+
+it('a take goes on waiting for an item when those before it give up', async ({ admin }) => {
+  const queue = new Queue(await admin.session(), '/queue');
+  const takes = Promise.allSettled([200, 100, Infinity].map((timeoutMs) => queue.take({ timeoutMs })));
+  await sleep(300);
+  await queue.put('a');
+  expect((await takes).map(({ status }) => status)).toEqual(['rejected', 'rejected', 'fulfilled']);
+});
+
+it('a take that is aborted while its pipelined claim is in flight returns the item', async ({ admin }) => {
+  const [session, stop] = [await admin.session(), new AbortController()];
+  await lineUp(session);
+  const aborted = new Queue(session, '/queue').take({ signal: stop.signal }).catch((error: unknown) => error);
+  await settle();
+  const texts = await lineUp(await admin.session());
+  const transaction = session.transaction.bind(session);
+  vi.spyOn(session, 'transaction').mockImplementation(() => {
+    queueMicrotask(() => stop.abort());
+    return transaction();
+  });
+  await putAll(admin, 'ab');
+  expect([await aborted, texts]).toEqual([stop.signal.reason, ['b']]);
+});
