@@ -20,6 +20,15 @@ it('runOnce records each slot that it runs under a quota on the number of znodes
   expect(job).toHaveBeenCalledTimes(slot);
 });
 
+it('runOnce refuses its first slot before the work if a quota fits only the lock', async ({ admin }) => {
+  await admin.create('/small');
+  await admin.setQuota('/small', { countHard: 4 });
+  const job = vi.fn();
+  const running = runOnce(admin, 'job', 0, job, { ...KEEP, path: '/small' });
+  await expect(running).rejects.toMatchObject({ code: 'QUOTA_EXCEEDED' });
+  expect(job).not.toHaveBeenCalled();
+});
+
 it('runOnce records a slot that began before the cluster was full, and refuses the next', async ({ admin }) => {
   const [slot, job] = ['ü'.repeat(400), vi.fn()];
   expect(await runOnce(admin, 'job', slot, () => fill(admin), KEEP)).toMatchObject({ ran: true });

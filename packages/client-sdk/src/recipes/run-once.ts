@@ -172,12 +172,17 @@ async function takeTurn(
 
 /**
  * A full cluster still grants locks, and would refuse the record only after the work. So the queue
- * entry takes the record's space first, and `record` frees it in the write that needs it.
+ * entry takes the record's space first, and `record` frees it in the write that needs it. The
+ * record's parent counts towards a quota too, so it must exist by then.
  */
 async function reserveRecord(session: Session, entry: OwnZnode, done: string, signal: AbortSignal): Promise<void> {
-  const padding = ' '.repeat(RECORD_BYTES) + done.slice(done.lastIndexOf('/'));
-  const reserving = session.transaction().when(entry.path, { czxid: entry.czxid }).set(entry.path, padding);
-  await untilAborted(reserving.otherwise().commit(RECIPE_CALL_OPTIONS).catch(failAs('runOnce')), signal);
+  const slash = done.lastIndexOf('/');
+  const padding = ' '.repeat(RECORD_BYTES) + done.slice(slash);
+  const reserving = withParent(session, done, () => {
+    const transaction = session.transaction().when(entry.path, { czxid: entry.czxid }).check(done.slice(0, slash));
+    return transaction.set(entry.path, padding).otherwise().commit(RECIPE_CALL_OPTIONS);
+  });
+  await untilAborted(reserving.catch(failAs('runOnce')), signal);
 }
 
 /** Checks that a key or slot can be used as a znode name. @throws {@link BadArgumentsError} */
