@@ -3,7 +3,7 @@ import { nudgeThreadPool } from '@zkl/server/internal/command-line';
 import { hasAbandonedWork } from '../local-cluster/wait-until.js';
 import { COMPLETE_COMMAND } from '../completion/shell-scripts.js';
 import { dieIfFileCallPending } from '../framework/exit-if-hung.js';
-import { ignoreProgramSignals } from '../framework/program-signals.js';
+import { PROGRAM_SIGNALS } from '../framework/program-signals.js';
 import { main } from '../main.js';
 import { EXIT_INTERRUPTED, EXIT_OK } from '../output/explain-error.js';
 
@@ -24,7 +24,8 @@ for (const stream of [process.stdout, process.stderr]) {
   });
 }
 
-ignoreProgramSignals();
+// Without a listener, SIGUSR1 opens the debugger of Node.js, and the others end the process.
+for (const name of PROGRAM_SIGNALS) process.on(name, () => undefined);
 nudgeThreadPool();
 const { stdin, stdout, stderr, env } = process;
 // Calling process.exit() instead could cut off output that has not been flushed yet.

@@ -23,8 +23,3 @@ function hasControllingTerminal(): boolean {
  */
 export const PROGRAM_SIGNALS: readonly NodeJS.Signals[] =
   process.platform === 'win32' ? [] : ['SIGUSR1', 'SIGUSR2', ...(hasTerminal ? [] : (['SIGHUP'] as const))];
-
-/** Without a listener, SIGUSR1 opens the debugger of Node.js, and the others end the process. */
-export function ignoreProgramSignals(): void {
-  for (const name of PROGRAM_SIGNALS) process.on(name, () => undefined);
-}

@@ -11,6 +11,8 @@ import { type Entry, nameOf, parentOf } from './subtree-entry.js';
 
 /** The sequence counter of a copied item. */
 export const COPY_MARK = 1;
+/** Later than every zxid. */
+const NOW = 2n ** 64n;
 
 /** @param path - The absolute path of `entry`. */
 export function isCopiedItem(path: string, { sequence }: Entry): boolean {
@@ -24,18 +26,12 @@ export function isCopiedItem(path: string, { sequence }: Entry): boolean {
 export class StandbyItems {
   /** By the path of a queue, the zxid of its last known use. */
   readonly #usedAt = new Map<string, bigint>();
-  readonly #zxid: bigint;
 
-  /** @param zxid - That of the snapshot, whose entries need their zxids. */
-  constructor(zxid: bigint) {
-    this.#zxid = zxid;
-  }
-
-  /** Call it for every entry, before `has`. */
+  /** Call it for every entry, with its zxids, before `has`. */
   add(path: string, entry: Entry): void {
     const isClaim = entry.ephemeral === true && nameOf(parentOf(path)) === 'claims';
     if (!isClaim && (!isQueueItem(path) || isCopiedItem(path, entry))) return;
-    const [queue, zxid] = [parentOf(parentOf(path)), isClaim ? this.#zxid : (entry.czxid ?? this.#zxid)];
+    const [queue, zxid] = [parentOf(parentOf(path)), isClaim ? NOW : (entry.czxid ?? NOW)];
     if (zxid > (this.#usedAt.get(queue) ?? 0n)) this.#usedAt.set(queue, zxid);
   }
 

@@ -64,7 +64,7 @@ export async function markRecipes(
   /** The jobs that have had an instance. Each sets the znode `instances` when it registers. */
   const started = new Set<string>();
   const isCopy = (path: string): boolean => ofJobs.has(path) && !started.has(path) && !started.has(parentOf(path));
-  const standby = new StandbyItems(zxid);
+  const standby = new StandbyItems();
   const tree = await spooled<Entry, Entry>(
     async (marks) => {
       const add = (path: string, recipe: string): void => {
