@@ -29,6 +29,12 @@ it('runOnce refuses its first slot before the work if a quota fits only the lock
   expect(job).not.toHaveBeenCalled();
 });
 
+it('runOnce leaves no parent for the records of a job that has only failed', async ({ admin }) => {
+  const failing = runOnce(admin, 'failing', 0, () => Promise.reject(new Error('planted')), KEEP);
+  await expect(failing).rejects.toThrow('planted');
+  expect(await admin.exists('/run-once/failing/done')).toBeUndefined();
+});
+
 it('runOnce records a slot that began before the cluster was full, and refuses the next', async ({ admin }) => {
   const [slot, job] = ['ü'.repeat(400), vi.fn()];
   expect(await runOnce(admin, 'job', slot, () => fill(admin), KEEP)).toMatchObject({ ran: true });

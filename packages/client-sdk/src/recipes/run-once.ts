@@ -5,7 +5,7 @@ import type { Session } from '../client/api/session.js';
 import { deferCleanup } from './internal/defer-cleanup.js';
 import { lostError, untilFirst, type QueueOptions } from './lock-queue/contender.js';
 import type { AcquireOptions, Holding, SessionHolding } from './internal/ownership/holding.js';
-import { RECIPE_CALL_OPTIONS, withParent, type OwnZnode } from './internal/ownership/own-znode.js';
+import { ensureParent, RECIPE_CALL_OPTIONS, withParent, type OwnZnode } from './internal/ownership/own-znode.js';
 import { waitLimitOf, reasonOf, untilAborted } from './internal/until-aborted.js';
 import type { Client } from '../client/api/client.js';
 import { refreshFor, SessionUse } from './internal/sessions/shared-session.js';
@@ -162,7 +162,7 @@ async function takeTurn(
   let isDue = false;
   try {
     if (await isDone(session, done, signal)) return undefined;
-    await reserveRecord(session, entry, done, signal);
+    await untilAborted(reserveRecord(session, entry, done).catch(failAs('runOnce')), signal);
     isDue = true;
     return { session, entry, held };
   } finally {
@@ -172,17 +172,18 @@ async function takeTurn(
 
 /**
  * A full cluster still grants locks, and would refuse the record only after the work. So the queue
- * entry takes the record's space first, and `record` frees it in the write that needs it. The
- * record's parent counts towards a quota too, so it must exist by then.
+ * entry takes the record's space first, and `record` frees it in the write that needs it.
  */
-async function reserveRecord(session: Session, entry: OwnZnode, done: string, signal: AbortSignal): Promise<void> {
-  const slash = done.lastIndexOf('/');
-  const padding = ' '.repeat(RECORD_BYTES) + done.slice(slash);
-  const reserving = withParent(session, done, () => {
-    const transaction = session.transaction().when(entry.path, { czxid: entry.czxid }).check(done.slice(0, slash));
-    return transaction.set(entry.path, padding).otherwise().commit(RECIPE_CALL_OPTIONS);
-  });
-  await untilAborted(reserving.catch(failAs('runOnce')), signal);
+async function reserveRecord(session: Session, entry: OwnZnode, done: string): Promise<void> {
+  const parent = done.slice(0, done.lastIndexOf('/'));
+  if ((await session.exists(parent, RECIPE_CALL_OPTIONS)) === undefined) {
+    // A quota must fit the parent too. It cannot stay, because a job that fails would leak it.
+    await ensureParent(session, parent);
+    await session.delete(parent, RECIPE_CALL_OPTIONS).catch(() => undefined);
+  }
+  const padding = ' '.repeat(RECORD_BYTES) + done.slice(parent.length);
+  const reserving = session.transaction().when(entry.path, { czxid: entry.czxid }).set(entry.path, padding);
+  await reserving.otherwise().commit(RECIPE_CALL_OPTIONS);
 }
 
 /** Checks that a key or slot can be used as a znode name. @throws {@link BadArgumentsError} */
