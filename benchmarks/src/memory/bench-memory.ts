@@ -27,6 +27,9 @@ type Report = (step: string, peaksMiB: readonly number[], remark: string) => voi
 
 /** The flag for the heap limit that V8 derives from a pod's memory. */
 const heapFlag = (memoryMib: number): string => `--max-old-space-size=${Math.floor(memoryMib / 2)}`;
+/** The flag that makes a server derive its limits from that memory. */
+const memoryFlag = (memoryMib: number): string =>
+  `--import=data:text/javascript,process.constrainedMemory=()=>${memoryMib * 2 ** 20}`;
 const PATIENTLY = { timeoutMs: 300_000 };
 
 /** Prints the peak memory of three full servers, and fails if a pod lacks it. It needs Linux. */
@@ -60,7 +63,7 @@ async function measure(
     folder: join(folder, 'cluster'),
     size: 3,
     serverProgram,
-    environment: { NODE_OPTIONS: heapFlag(options.memoryMib) },
+    environment: { NODE_OPTIONS: `${heapFlag(options.memoryMib)} ${memoryFlag(options.memoryMib)}` },
     serverArgs: ['--limits-data-bytes-max', `${dataBytesMax}`],
   });
   const backupFile = join(folder, 'full.zklb');

@@ -220,7 +220,7 @@ export class JuteWriter {
   #append(count: number): number {
     const at = this.length;
     if (at + count > this.bytes.length) {
-      // The content can wait for a slow client, and a slice of Node.js's pool would keep all 64 KiB.
+      // While it waits for a slow client, a slice of Node.js's pool would keep all 64 KiB.
       const larger = Buffer.allocUnsafeSlow(Math.max(this.#capacityHint, 2 * at + count + CAPACITY_MIN));
       if (at > 0) this.bytes.copy(larger, 0, 0, at);
       this.bytes = larger;

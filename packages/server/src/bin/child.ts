@@ -7,6 +7,7 @@ import { serializeError } from '../embedded/serialized-error.js';
 import { LocalServer } from '../lifecycle/local-server.js';
 import type { ServerOptions } from '../options/resolve-options.js';
 import { preloadModules } from './preload-modules.js';
+import { gcAfterBuffers } from './gc-after-buffers.js';
 import { gcAfterDeletes } from './gc-after-deletes.js';
 import { loadTelemetry, type LoadedTelemetry } from './telemetry-module.js';
 import { tuneV8 } from './tune-v8.js';
@@ -59,6 +60,7 @@ class ServerHost {
     await preloadModules(options);
     const server = await LocalServer.start(options, this.#logger, { telemetry: this.#telemetry });
     tuneV8();
+    gcAfterBuffers();
     gcAfterDeletes(server, this.#logger);
     this.#server = server;
     this.#report({ kind: 'started', options: server.options });

@@ -8,6 +8,7 @@ import { ZklServer } from '../zkl-server.js';
 import { exitWith } from './exit.js';
 import { preloadModules } from './preload-modules.js';
 import { addOptionFlags, loadProcessOptions } from './option-flags.js';
+import { gcAfterBuffers } from './gc-after-buffers.js';
 import { gcAfterDeletes } from './gc-after-deletes.js';
 import { loadTelemetry } from './telemetry-module.js';
 import { tuneV8 } from './tune-v8.js';
@@ -62,6 +63,7 @@ async function run({ options, unknownVariables }: LoadedOptions): Promise<void> 
   });
   try {
     const local = await LocalServer.start(options, log.logger, {
+      isStandalone: true,
       waitForAddress: true,
       isForDevelopment: process.env[DEVELOPMENT_VARIABLE] === '1',
       restartsAsExisting: process.env[RESTARTS_AS_EXISTING_VARIABLE] === '1',
@@ -76,6 +78,7 @@ async function run({ options, unknownVariables }: LoadedOptions): Promise<void> 
     exitWith(error);
   }
   tuneV8();
+  gcAfterBuffers();
   // Exit immediately, without a graceful shutdown: after a failed fsync the server must not
   // acknowledge any more writes.
   void server.failed.then((reason) => {

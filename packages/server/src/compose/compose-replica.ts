@@ -2,7 +2,7 @@ import { randomInt } from 'node:crypto';
 import { ConsensusNode, type NodeOptions } from '@zkl/consensus';
 import { ChangeHistory, ZnodeStateMachine, type Result } from '@zkl/state-machine';
 import { LEVEL_MAX } from '@zkl/wire';
-import { dataBytesByMemory } from '../options/memory-warnings.js';
+import { dataLimitOf } from '../options/memory-warnings.js';
 import type { ServerOptions } from '../options/resolve-options.js';
 import { TcpPeerTransport } from '../peer/tcp-peer-transport.js';
 import type { TcpPeerTransportOptions } from '../peer/transport-options.js';
@@ -41,7 +41,7 @@ export function composeReplica(context: RunContext): Replica {
   const { history, state } = createState(options);
   const digested = new DigestedState(state, dependencies.bounds?.keptStateBytesMax);
   const witness = new Witness(logStore);
-  const dataBytesMax = dataLimitOf(options);
+  const dataBytesMax = dataLimitOf(options.limits, dependencies.isStandalone === true);
   const hooks = handshakeHooks(() => ({
     identity,
     foreign,
@@ -200,10 +200,6 @@ function createState({ limits }: ServerOptions): Pick<Replica, 'history' | 'stat
   const history = new ChangeHistory({ changesMax: historyChangesMax, bytesMax: historyBytesMax });
   const hashSeed = randomInt(2 ** 32);
   return { history, state: new ZnodeStateMachine({ limits: { valueBytesMax, sessionsMax }, hashSeed, history }) };
-}
-
-function dataLimitOf({ limits: { dataBytesMax } }: ServerOptions): () => number {
-  return dataBytesMax === undefined ? dataBytesByMemory() : (): number => dataBytesMax;
 }
 
 function createTransport(

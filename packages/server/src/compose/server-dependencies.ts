@@ -81,6 +81,8 @@ export interface ServerDependencies {
    * The only initial member may then admit others without a restart. Default: false.
    */
   readonly restartsAsExisting?: boolean | undefined;
+  /** No application shares the server's memory. Default: false. */
+  readonly isStandalone?: boolean | undefined;
   /** Overrides internal queue limits and delays. Default: the production values. */
   readonly bounds?: Partial<ServerBounds> | undefined;
 }

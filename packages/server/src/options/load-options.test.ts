@@ -123,6 +123,9 @@ describe('loadOptions', () => {
       'tls.clientCertificates': 'none',
       adminAddress: '127.0.0.1:7070',
       'limits.dataBytesMax': '1048576',
+      'limits.requestBytesInFlightMax': '8388608',
+      'limits.pendingBytesMax': '8388608',
+      'limits.historyBytesMax': '8388608',
     };
     for (const option of describeOptions()) {
       const sample =

@@ -1,19 +1,55 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { anonymousBytes, dataBytesByMemory } from './memory-warnings.js';
+import type { ServerOptionsInput } from './define-options.js';
+import { anonymousBytes, dataLimitOf } from './memory-warnings.js';
+import { messageBytesMax, valueBytesPossible, writeBytesMax } from './message-sizes.js';
+import { resolveOptions } from './resolve-options.js';
 
 vi.mock('./cgroup-memory.js', () => ({ readOrEmpty: () => '', cgroupMemoryBytes: () => Infinity }));
 vi.mock('node:os', () => ({ totalmem: () => Infinity }));
 
-it.each([
-  { memoryMib: 256, dataMib: 16 },
-  { memoryMib: 512, dataMib: 64 },
-  { memoryMib: 768, dataMib: 320 },
-  { memoryMib: 1_024, dataMib: 576 },
-  { memoryMib: 4_096, dataMib: 2_727 },
-])('limits the data to $dataMib MiB in $memoryMib MiB of memory', ({ memoryMib, dataMib }) => {
-  const limit = vi.spyOn(process, 'constrainedMemory').mockReturnValue(memoryMib * 2 ** 20);
+const MIB = 2 ** 20;
+const LARGEST = { historyBytesMax: 64 * MIB, pendingBytesMax: 64 * MIB, requestBytesInFlightMax: 128 * MIB };
+
+function limitsIn(memoryMib: number, limits: ServerOptionsInput['limits'] = {}) {
+  const limit = vi.spyOn(process, 'constrainedMemory').mockReturnValue(memoryMib * MIB);
   onTestFinished(() => limit.mockRestore());
-  expect(Math.floor(dataBytesByMemory()() / 2 ** 20)).toBe(dataMib);
+  return resolveOptions({ limits }).limits;
+}
+
+it.each([
+  { memoryMib: 256, dataMib: 16, embeddedMib: 16, historyMib: 16 },
+  { memoryMib: 512, dataMib: 128, embeddedMib: 64, historyMib: 16 },
+  { memoryMib: 768, dataMib: 352, embeddedMib: 320, historyMib: 40 },
+  { memoryMib: 1_024, dataMib: 576, embeddedMib: 576, historyMib: 64 },
+  { memoryMib: 4_096, dataMib: 2_727, embeddedMib: 2_727, historyMib: 64 },
+])('limits the data to $dataMib MiB in $memoryMib MiB of memory', ({ memoryMib, dataMib, embeddedMib, historyMib }) => {
+  const limits = limitsIn(memoryMib);
+  expect(Math.floor(dataLimitOf(limits, true)() / MIB)).toBe(dataMib);
+  expect(Math.floor(dataLimitOf(limits, false)() / MIB)).toBe(embeddedMib);
+  const bytes = historyMib * MIB;
+  expect(limits).toMatchObject({ historyBytesMax: bytes, pendingBytesMax: bytes, requestBytesInFlightMax: 2 * bytes });
+});
+
+it.each([
+  { given: LARGEST, dataMib: 64 },
+  { given: { historyBytesMax: 1_024 * MIB }, dataMib: 64 },
+  { given: { historyBytesMax: 64 * MIB }, dataMib: 112 },
+  { given: { historyBytesMax: 4 * MIB }, dataMib: 128 },
+  { given: { dataBytesMax: 200 * MIB }, dataMib: 200 },
+])('keeps the limits $given, and gives the data only what they save', ({ given, dataMib }) => {
+  const limits = limitsIn(512, given);
+  expect(limits).toMatchObject(given);
+  expect(dataLimitOf(limits, true)() / MIB).toBe(dataMib);
+});
+
+it('accepts the same values, writes and messages with any amount of memory', () => {
+  for (const memoryMib of [128, 512, 600, 900]) {
+    for (const valueBytesMax of [1, MIB, 4 * MIB, 6 * MIB, 9 * MIB, 16 * MIB]) {
+      const limits = limitsIn(memoryMib, { valueBytesMax });
+      for (const sizeOf of [valueBytesPossible, writeBytesMax, messageBytesMax])
+        expect(sizeOf(limits), `${sizeOf.name}: ${valueBytesMax}`).toBe(sizeOf({ ...limits, ...LARGEST }));
+    }
+  }
 });
 
 it('measures the memory of a process that can open no file', () => {

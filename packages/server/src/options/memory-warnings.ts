@@ -2,6 +2,8 @@ import { totalmem } from 'node:os';
 import { getHeapStatistics } from 'node:v8';
 import type { Logger } from '../base/logging/logger.js';
 import { cgroupMemoryBytes, readOrEmpty } from './cgroup-memory.js';
+import type { ParsedOptions } from './define-options.js';
+import { leastBuffers, type BufferLimits } from './message-sizes.js';
 
 const MIB = 1024 * 1024;
 
@@ -22,6 +24,15 @@ const DATA_SHARE = 0.7;
 const HEADROOM_BYTES_MIN = 448 * MIB;
 const DATA_BYTES_MIN = 16 * MIB;
 
+/** The defaults with 1 GiB of memory or more. They fall evenly to a quarter at 512 MiB. */
+const BUFFERS: BufferLimits = {
+  historyBytesMax: 64 * MIB,
+  pendingBytesMax: 64 * MIB,
+  requestBytesInFlightMax: 128 * MIB,
+};
+/** How much the headroom shrinks if all buffers have a quarter of that size. */
+const HEADROOM_SAVED_BYTES_MAX = 64 * MIB;
+
 /** The least memory in which a server with little data withstands constant writes. */
 const MEMORY_BYTES_MIN = 512 * MIB;
 
@@ -29,12 +40,32 @@ const MEMORY_BYTES_MIN = 512 * MIB;
 const CACHE_MS = 10_000;
 
 /**
- * Returns a function that computes the default of `limits.dataBytesMax` from the memory available
- * to this process.
+ * Fills in the limits that depend on the memory at startup. They always suffice for the largest
+ * value, because a server stops if it cannot handle the values that its cluster accepts.
  */
-export function dataBytesByMemory(): () => number {
+export function withBufferLimits(given: ParsedOptions['limits']): ParsedOptions['limits'] & BufferLimits {
+  const share = Math.min(1, 0.25 + 0.75 * Math.max(0, memoryBytes() / MEMORY_BYTES_MIN - 1));
+  const limits = { ...given, ...leastBuffers(given.valueBytesMax) };
+  for (const name of Object.keys(BUFFERS) as (keyof BufferLimits)[])
+    limits[name] = given[name] ?? Math.max(limits[name], Math.floor(share * BUFFERS[name]));
+  return limits;
+}
+
+/**
+ * Returns a function that gives `limits.dataBytesMax`. Its default follows the memory available to
+ * this process, and gains only what the other limits save.
+ *
+ * @param isStandalone - An embedded server leaves that saving to its application.
+ */
+export function dataLimitOf(limits: ParsedOptions['limits'] & BufferLimits, isStandalone: boolean): () => number {
   const limitBytes = cachedMemoryBytes();
-  return () => dataBytesFor(limitBytes());
+  const savedBytes = isStandalone ? Math.floor(Math.max(0, sumOf(BUFFERS) - sumOf(limits)) / 3) : 0;
+  const headroomBytes = HEADROOM_BYTES_MIN - Math.min(savedBytes, HEADROOM_SAVED_BYTES_MAX);
+  return () => limits.dataBytesMax ?? dataBytesFor(limitBytes(), headroomBytes);
+}
+
+function sumOf(limits: BufferLimits): number {
+  return limits.historyBytesMax + limits.pendingBytesMax + limits.requestBytesInFlightMax;
 }
 
 /** Returns a function that gives the memory limit of this process, and is cheap to call. */
@@ -75,9 +106,9 @@ function memoryBytes(): number {
   return Math.min(totalmem(), process.constrainedMemory() || Infinity, cgroupMemoryBytes());
 }
 
-function dataBytesFor(memory: number): number {
+function dataBytesFor(memory: number, headroomBytes: number): number {
   const shareBytes = Math.floor((memory - OWN_BYTES) * DATA_SHARE);
-  return Math.max(DATA_BYTES_MIN, Math.min(shareBytes, memory - HEADROOM_BYTES_MIN));
+  return Math.max(DATA_BYTES_MIN, Math.min(shareBytes, memory - headroomBytes));
 }
 
 /**

@@ -1,5 +1,4 @@
 import { VALUE_BYTES_LIMIT_MAX } from '@zkl/wire';
-import type { ServerOptions } from './resolve-options.js';
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -17,7 +16,10 @@ const OVERHEAD_BYTES = 64 * KIB;
  */
 const PACKED_BYTES = 128 * KIB;
 
-type Limits = Pick<ServerOptions['limits'], 'valueBytesMax' | 'pendingBytesMax' | 'requestBytesInFlightMax'>;
+/** The limits whose defaults depend on the server's memory. */
+export type BufferLimits = Record<'historyBytesMax' | 'pendingBytesMax' | 'requestBytesInFlightMax', number>;
+
+type Limits = BufferLimits & { readonly valueBytesMax: number };
 
 /**
  * Maximum encoded size of one write (a whole transaction) in the log. It exceeds 4 MiB only if a
@@ -49,18 +51,22 @@ export function writeTooLargeMessage(bytes: number, bytesMax: number): string {
  */
 const CHANGE_BYTES = 8 * KIB;
 
-/**
- * Lists the options that must be raised before this server can handle values of `valueBytes`, as
- * text such as `limits.pendingBytesMax = 2097152`. Returns undefined if the limits suffice.
- */
-export function limitsToRaise(valueBytes: number, limits: ServerOptions['limits']): string | undefined {
-  if (valueBytesPossible(limits) >= valueBytes) return undefined;
-  const least = {
-    valueBytesMax: valueBytes,
+/** The lowest limits with which a server can handle values of `valueBytes`. */
+export function leastBuffers(valueBytes: number): BufferLimits {
+  return {
     historyBytesMax: 3 * valueBytes + CHANGE_BYTES,
     pendingBytesMax: 2 * valueBytes,
     requestBytesInFlightMax: 2 * valueBytes,
   };
+}
+
+/**
+ * Lists the options that must be raised before this server can handle values of `valueBytes`, as
+ * text such as `limits.pendingBytesMax = 2097152`. Returns undefined if the limits suffice.
+ */
+export function limitsToRaise(valueBytes: number, limits: Limits): string | undefined {
+  if (valueBytesPossible(limits) >= valueBytes) return undefined;
+  const least = { valueBytesMax: valueBytes, ...leastBuffers(valueBytes) };
   const names = Object.keys(least) as (keyof typeof least)[];
   const wanted = names.filter((name) => limits[name] < least[name]).map((name) => `limits.${name} = ${least[name]}`);
   return wanted.join(', ');
@@ -71,7 +77,7 @@ export function limitsToRaise(valueBytes: number, limits: ServerOptions['limits'
  * value limit. It is at least `valueBytesMax`, and more if a larger value fits into a write, the
  * request buffers and the change history.
  */
-export function valueBytesPossible(limits: ServerOptions['limits']): number {
+export function valueBytesPossible(limits: Limits): number {
   const ofHistory = Math.floor((limits.historyBytesMax - CHANGE_BYTES) / 3);
   const ofRequests = Math.floor(Math.min(limits.pendingBytesMax, limits.requestBytesInFlightMax) / 2);
   return Math.min(VALUE_BYTES_LIMIT_MAX, ofHistory, ofRequests, writeBytesMax(limits) - OVERHEAD_BYTES);

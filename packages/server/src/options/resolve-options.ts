@@ -6,6 +6,8 @@ import { checkAliases, mergeAliases } from './aliases.js';
 import { optionsSchema, type OrHostname, type ParsedOptions, type ServerOptionsInput } from './define-options.js';
 import { describeOptions } from './describe-options.js';
 import { isWildcard } from './member-options.js';
+import { withBufferLimits } from './memory-warnings.js';
+import type { BufferLimits } from './message-sizes.js';
 import { formatAddress, isLoopback, memberAt, type MemberAddress, type Members } from './parse-member-addresses.js';
 import { OptionError, type OptionProblem } from './option-error.js';
 import { ownMember } from './member-by-hostname.js';
@@ -14,7 +16,7 @@ import { settleTls, tlsContradiction, type TlsOptions } from './tls-options.js';
 /** The validated options that a server runs with, with all defaults filled in. */
 export interface ServerOptions extends Omit<
   ParsedOptions,
-  'serverId' | 'members' | 'join' | 'dataDir' | 'host' | 'port' | 'peerSecret' | 'tls'
+  'serverId' | 'members' | 'join' | 'dataDir' | 'host' | 'port' | 'peerSecret' | 'tls' | 'limits'
 > {
   /** 0 for a joining server, until it has its id from its data directory or from the leader. */
   readonly serverId: ServerId;
@@ -25,6 +27,7 @@ export interface ServerOptions extends Omit<
   readonly port: number;
   readonly peerSecret: string | undefined;
   readonly tls: TlsOptions;
+  readonly limits: ParsedOptions['limits'] & BufferLimits;
   /** Where peers and clients reach this server. */
   readonly ownAddress: MemberAddress;
   /** Whether `members` lists this server. */
@@ -99,7 +102,8 @@ function settle(parsed: ParsedOptions & { readonly serverId: ServerId }): Server
   const hasSecret = (peerSecret ?? parsed.peerSecretFile) !== undefined;
   const acceptsNewMembers = hasSecret && port !== 0 && ownAddress.port !== 0 && tlsContradiction(tls, 2) === undefined;
   const isInitial = members.has(serverId);
-  return { ...parsed, members, join, host, port, peerSecret, tls, ownAddress, isInitial, acceptsNewMembers };
+  const limits = withBufferLimits(parsed.limits);
+  return { ...parsed, members, join, host, port, peerSecret, tls, limits, ownAddress, isInitial, acceptsNewMembers };
 }
 
 function isJoining({ join, isInitial }: ServerOptions): boolean {

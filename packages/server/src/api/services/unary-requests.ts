@@ -158,9 +158,12 @@ export class UnaryRequests {
       if ('code' in operation) return end(operation);
       const completion = new WriteCompletion(this.#dependencies.replicatedLimits, client, encoded, operation);
       const request = { operation, hasWriteId: writeId !== undefined, deadlineMs: this.#deadline(context) };
+      // The call keeps its request too. That counts, but must not make a valid write too large.
+      const requestBytes = operation.byteLength <= owner.table.max.requestBytes / 4 ? operation.byteLength : 0;
+      const bytes = WRITE_BYTES + operation.byteLength + requestBytes;
       return admitted(
         this.#dependencies,
-        { permit, owner, bytes: operation.byteLength + WRITE_BYTES, awaits: credentials && awaitedBy(credentials) },
+        { permit, owner, bytes, awaits: credentials && awaitedBy(credentials) },
         end,
         (settle) => {
           const onReply = (reply: WriteReply): void => {

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { readTextFileSync } from '../../base/files/read-text-file.js';
 import { ServerError } from '../../base/errors/server-error.js';
-import { dataBytesByMemory } from '../../options/memory-warnings.js';
+import { dataLimitOf } from '../../options/memory-warnings.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 import { parsePolicy } from '../../security/auth/parse-policy.js';
 import { aclBypass } from '../../security/auth/policy-status.js';
@@ -24,7 +24,7 @@ export async function readZooKeeperSource(request: ImportRequest, options: Serve
   const data = await readZooKeeperData({
     ...request,
     limits: { valueBytesMax: limits.valueBytesMax, sessionsMax: limits.sessionsMax },
-    dataBytesMax: limits.dataBytesMax ?? dataBytesByMemory()(),
+    dataBytesMax: dataLimitOf(limits, true)(),
     isProtocolEnabled: zookeeper.enabled,
     addresses: [...members.values()],
     aclBypass: (path) => aclBypass(options, policy, path),
