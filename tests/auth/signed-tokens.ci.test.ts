@@ -3,7 +3,8 @@ import { writeFile } from 'node:fs/promises';
 import { createClient } from '@connectrpc/connect';
 import { AuthService, ZnodeService } from '@zkl/protocol';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import { detailOf } from '../server/clients.js';
+import { JwtVerifier } from '../../packages/server/src/security/auth/jwt-verifier.js';
+import { detailOf, serverDeadline } from '../server/clients.js';
 import { StreamClient } from '../server/stream-client.js';
 import { Cleanup } from '../support/cleanup.js';
 import { until } from '../support/until.js';
@@ -76,6 +77,20 @@ it.each(WAYS)('invalid JWTs are refused with the reason, over %s', async (way) =
     expect(detail).toMatchObject({ code: 'CREDENTIALS_REFUSED', retryable: true });
     expect(detail.hint).toContain(why);
   }
+});
+
+it('a gRPC write whose deadline passes while its JWT is verified is not applied', async () => {
+  using _slow = vi.spyOn(JwtVerifier.prototype, 'check').mockImplementationOnce(async function (
+    this: JwtVerifier,
+    ...token
+  ) {
+    const startedMs = performance.now();
+    await until('the deadline', () => performance.now() - startedMs > 100);
+    return this.check(...token);
+  });
+  const path = '/top/app/late';
+  const create = createClient(ZnodeService, guarded.withToken(jwt())).create({ path }, serverDeadline(100));
+  expect([await codeOf(create), await codeOf(guarded.ops.get({ path }))]).toEqual(['REQUEST_TIMEOUT', 'NO_NODE']);
 });
 
 it('streams and watches end when their JWT expires, unless it was renewed', async () => {

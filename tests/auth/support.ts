@@ -50,7 +50,7 @@ grants:
   - { to: writer, path: /, allow: [write] }
 ${APP_GRANT}`;
 
-/** The protocols to test. gRPC appears twice, because other code serves streams with a deadline. */
+/** The protocols to test. */
 export const WAYS = ['frames', 'gRPC', 'gRPC with a deadline', 'Connect with JSON and GET', 'gRPC-Web'] as const;
 export type Way = (typeof WAYS)[number];
 /** The protocols that support client streaming. */

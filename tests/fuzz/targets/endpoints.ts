@@ -250,7 +250,7 @@ const grpc: FuzzTarget = {
   name: 'endpoint-grpc',
   covers: [
     'packages/server/src/api/rpc/request-decoding-limits.ts',
-    'packages/server/src/api/grpc/grpc-fast-path.ts',
+    'packages/server/src/api/grpc/grpc-engine.ts',
     'packages/server/src/api/grpc/grpc-body.ts',
   ],
   valid: framed,

@@ -67,12 +67,10 @@ describe('a gRPC message that cannot be decoded', () => {
   const garbled = message(Buffer.from([0xff, 0xff, 0xff]));
   const cutOff = message(Buffer.from([0x0a, 1, 0x2f])).subarray(0, 7);
 
-  // A deadline moves a stream from the fast path to the Connect library. An unusual content type
-  // does the same for a unary call.
   it.each([
     ['a call', UNARY, {}],
     [
-      'a call through the Connect library',
+      'a call with an unusual content type',
       UNARY,
       { 'grpc-accept-encoding': 'gzip', 'content-type': 'application/grpc+PROTO' },
     ],
@@ -114,8 +112,8 @@ it('a gRPC call with an oversized message ends immediately, even if the client k
 });
 
 describe.each([
-  ['on the fast path', {}],
-  ['through the Connect library', { 'grpc-timeout': '1H' }],
+  ['without a deadline', {}],
+  ['with a deadline', { 'grpc-timeout': '1H' }],
 ])('a stream %s', (_where, headers) => {
   it.each([0, 2])('a Watch with %i requests fails with UNIMPLEMENTED', async (count) => {
     const request = create(WatchRequestSchema, { path: '/', scope: WatchScope.NODE });

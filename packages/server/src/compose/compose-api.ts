@@ -6,15 +6,15 @@ import { SessionService, WatchService, type ResponseHeader } from '@zkl/protocol
 import type { AdminSource } from '../api/admin/admin-port.js';
 import { whyNotReady } from '../api/admin/readiness.js';
 import type { DirectOptions } from '../api/direct/direct-connection.js';
-import { GrpcFastPath } from '../api/grpc/grpc-fast-path.js';
+import { GrpcEngine } from '../api/grpc/grpc-engine.js';
 import { PartialRequests } from '../api/rpc/partial-requests.js';
-import { UngrantedCalls } from '../api/rpc/unauthorized-call-limit.js';
+import { CallGate } from '../api/rpc/call-gate.js';
 import { consoleRoute } from '../api/http/console-route.js';
+import { BrowserGuard } from '../api/http/cors-and-host-guard.js';
 import { createHttpHandler } from '../api/http/http-handler.js';
 import { metricsRoute } from '../api/http/metrics-route.js';
 import type { HttpRequest, HttpResponse } from '../api/http/http-types.js';
 import { serveAttach, serveExchange } from '../api/grpc/attach-rpc.js';
-import { addToBoth } from '../api/grpc/register-on-both-routers.js';
 import { toConnectError } from '../api/rpc/connect-error.js';
 import { guarded } from '../api/rpc/guarded-router.js';
 import { serveWatch } from '../api/grpc/watch-rpc.js';
@@ -70,29 +70,24 @@ export function composeApi(
     bytesMax: options.limits.requestBytesInFlightMax,
     timeoutMs: REQUEST_ARRIVES_MS,
   });
-  const ungrantedCalls = new UngrantedCalls();
-  const grpc = new GrpcFastPath({ readMaxBytes, partialRequests, ungrantedCalls, spans, logger, accessControl });
+  const expandedBytesMax = options.limits.requestBytesInFlightMax;
+  const gate = new CallGate({ accessControl, spans, partialRequests, readMaxBytes, expandedBytesMax });
+  const hosts = [...options.allowedHosts, options.host, options.ownAddress.host];
+  const guard = new BrowserGuard({ corsAllowedOrigins: options.corsAllowedOrigins, hosts, membership });
+  const grpc = new GrpcEngine(gate, guard, logger);
   const handlers = streamHandlers(services);
   grpc.addStream(`/${SessionService.typeName}/Attach`, handlers.attach);
   grpc.addStream(`/${SessionService.typeName}/Exchange`, handlers.exchange);
   grpc.addStream(`/${WatchService.typeName}/Watch`, handlers.watch);
   const renderMetrics = options.metrics ? metrics?.render.bind(metrics) : undefined;
   const serve = createHttpHandler({
-    partialRequests,
-    ungrantedCalls,
-    spans,
-    accessControl,
+    gate,
+    guard,
     valueBytesMax: valueBytesPossible(options.limits),
-    readMaxBytes,
-    expandedBytesMax: options.limits.requestBytesInFlightMax,
-    corsAllowedOrigins: options.corsAllowedOrigins,
-    hosts: [...options.allowedHosts, options.host, options.ownAddress.host],
-    membership,
     logger,
     httpRoutes: renderMetrics === undefined ? [] : [metricsRoute(renderMetrics)],
     serveConsole: consoleRoute(options.console, () => accessControl.status.openToEverybody),
-    routes: (router) =>
-      addServices(guarded(wrapped(addToBoth(router, grpc), spans), accessControl), services, handlers),
+    routes: (router) => addServices(guarded(wrapped(grpc.alongside(router), spans), accessControl), services, handlers),
   });
   context.dependencies.onCalls?.(grpc);
   const limits = context.dependencies.bounds?.zookeeper;

@@ -1,81 +1,143 @@
 import type { ServerHttp2Stream } from 'node:http2';
 import { Code, ConnectError } from '@connectrpc/connect';
-import { ByteWriter, FRAME_HEAD_BYTES } from '@zkl/wire';
+import { compressedFlag } from '@connectrpc/connect/protocol';
+import { FRAME_HEAD_BYTES, FRAME_MESSAGE, FrameCutter } from '@zkl/wire';
 import { uploadsOf } from '../port/pings-during-upload.js';
 import { toConnectError } from '../rpc/connect-error.js';
 import { tooLarge } from '../rpc/request-decoding-limits.js';
-import type { PartialRequests } from '../rpc/partial-requests.js';
+import type { PartialRequest, PartialRequests } from '../rpc/partial-requests.js';
 import { rejected } from '../../base/errors/request-failure.js';
 
-const FLAG_COMPRESSED = 1;
+/** How the request messages of one call are read. */
+export interface MessageRules {
+  /** Size limit of one message. */
+  readonly bytesMax: number;
+  readonly partialRequests: PartialRequests;
+  /** A unary request is partial from its headers to its end, a stream only within a message. */
+  readonly isUnary: boolean;
+  /** Undefined if the call has no `grpc-encoding`. Rejects with a `ConnectError`. */
+  readonly decompress: ((bytes: Uint8Array) => Promise<Uint8Array>) | undefined;
+}
 
-/**
- * Reads the single request message of a unary gRPC call, subject to the limits on message size and
- * on partial requests.
- *
- * @param onClose - Called once when either side closes the stream. It shares this function's
- *   `close` listener, because every additional listener adds CPU time to each call.
- * @param done - Called once, with the message or an error. Not called if the stream closes before
- *   the request is complete.
- */
-export function readMessage(
-  stream: ServerHttp2Stream,
-  readMaxBytes: number,
-  partialRequests: PartialRequests,
-  onClose: () => void,
-  done: (message: Uint8Array | undefined, error: ConnectError | undefined) => void,
-): void {
-  let first: Buffer | undefined;
-  // Further chunks are copied instead of being kept: one of a single byte takes a hundred.
-  let more: ByteWriter | undefined;
-  let bytes = 0;
-  let over = false;
-  const fail = (error: ConnectError): void => {
-    over = true;
-    partialRequest.end();
-    first = more = undefined;
-    done(undefined, error);
-  };
-  const partialRequest = partialRequests.begin((why) => fail(toConnectError(rejected(why), 0)), uploadsOf(stream));
-  stream.on('close', () => {
-    partialRequest.end();
-    onClose();
-    // A closed stream survives until the next full garbage collection. Through its listeners, all
-    // objects of the call would survive too, and be copied to the old generation.
-    stream.removeAllListeners('data').removeAllListeners('end').removeAllListeners('close');
-  });
-  stream.on('data', (chunk: Buffer) => {
-    if (over) return;
-    bytes += chunk.byteLength;
-    partialRequest.hold(bytes);
-    if (over) return;
-    if (bytes > readMaxBytes + FRAME_HEAD_BYTES) return fail(tooLarge(readMaxBytes));
-    if (first === undefined) {
-      first = chunk;
-      // The prefix announces the length, so an oversized message is rejected before it is uploaded.
-      if (bytes >= FRAME_HEAD_BYTES && chunk.readUInt32BE(1) > readMaxBytes) return fail(tooLarge(readMaxBytes));
-      return;
+/** The events of a `MessageReader`. None follows `onEnd` or `stop`. */
+export interface MessageEvents {
+  onMessage(message: Uint8Array): void;
+  /** The request is complete, or else cannot be read any further because of `error`. */
+  onEnd(error?: ConnectError): void;
+}
+
+/** Reads the request messages of a gRPC call, and delivers them decompressed and in order. */
+export class MessageReader {
+  readonly #stream: ServerHttp2Stream;
+  readonly #rules: MessageRules;
+  readonly #events: MessageEvents;
+  /** Undefined once the reader has stopped. */
+  #cutter: FrameCutter | undefined;
+  #partialRequest: PartialRequest | undefined;
+  /** The size of a message that has left the cutter, but still counts as a partial request. */
+  #keptBytes = 0;
+  #isPaused = false;
+  #isDecompressing = false;
+  #hasInputEnded = false;
+
+  constructor(stream: ServerHttp2Stream, rules: MessageRules, events: MessageEvents) {
+    this.#stream = stream;
+    this.#rules = rules;
+    this.#events = events;
+    this.#cutter = new FrameCutter(rules.bytesMax);
+    stream.on('data', (chunk: Buffer) => {
+      this.#cutter?.push(chunk);
+      this.#deliver();
+    });
+    stream.on('end', () => {
+      this.#hasInputEnded = true;
+      this.#deliver();
+    });
+    if (rules.isUnary) this.#hold(0);
+  }
+
+  /**
+   * Call it from `onMessage`. It also holds back the messages that have already arrived, because
+   * one chunk can have hundreds that each expand to the size limit.
+   */
+  pause(): void {
+    this.#isPaused = true;
+    this.#stream.pause();
+  }
+
+  resume(): void {
+    if (!this.#isPaused) return;
+    this.#isPaused = false;
+    this.#stream.resume();
+    queueMicrotask(() => this.#deliver());
+  }
+
+  /** Frees an incomplete message at once: the client can keep an ended stream from closing. */
+  stop(): void {
+    this.#cutter = undefined;
+    this.#release();
+  }
+
+  #deliver(): void {
+    for (let cutter = this.#cutter; cutter !== undefined && !this.#isPaused; cutter = this.#cutter) {
+      if (this.#isDecompressing) return this.#hold(cutter.held);
+      if (!cutter.next()) return this.#onDrained(cutter);
+      const { decompress } = this.#rules;
+      this.#keptBytes = cutter.payload.byteLength;
+      if (cutter.kind === FRAME_MESSAGE) this.#onMessage(cutter.payload);
+      else if (cutter.kind === compressedFlag && decompress) this.#await(decompress(cutter.payload));
+      else
+        this.#end(new ConnectError('the message is marked as compressed, but grpc-encoding is not set', Code.Internal));
     }
-    if (more === undefined) (more = new ByteWriter(bytes)).raw(first);
-    more.raw(chunk);
-  });
-  stream.on('end', () => {
-    if (over) return;
-    partialRequest.end();
-    const body = more === undefined ? first : Buffer.from(more.bytes.buffer, 0, bytes);
-    // The gRPC specification, like Connect, prescribes UNIMPLEMENTED for a wrong number of
-    // messages.
-    if (body === undefined) return fail(new ConnectError('missing input message', Code.Unimplemented));
-    if (body.byteLength < FRAME_HEAD_BYTES) return fail(malformed('the length prefix of the message is truncated'));
-    if ((body[0]! & FLAG_COMPRESSED) !== 0)
-      return fail(new ConnectError('the message is marked as compressed, but grpc-encoding is not set', Code.Internal));
-    const length = body.readUInt32BE(1);
-    if (length > body.byteLength - FRAME_HEAD_BYTES) return fail(malformed('the message is truncated'));
-    if (length < body.byteLength - FRAME_HEAD_BYTES)
-      return fail(new ConnectError('a unary call must not have more than one message', Code.Unimplemented));
-    over = true;
-    done(body.subarray(FRAME_HEAD_BYTES), undefined);
-  });
+  }
+
+  #onDrained({ isTooLarge, held }: FrameCutter): void {
+    if (isTooLarge) this.#end(tooLarge(this.#rules.bytesMax));
+    else if (!this.#hasInputEnded) this.#hold(held);
+    else if (held > 0) this.#end(new ConnectError('protocol error: the message is truncated', Code.InvalidArgument));
+    else this.#end();
+  }
+
+  #await(decompressed: Promise<Uint8Array>): void {
+    this.#isDecompressing = true;
+    this.#stream.pause();
+    decompressed.then(
+      (message) => {
+        this.#isDecompressing = false;
+        this.#stream.resume();
+        if (this.#cutter !== undefined) this.#onMessage(message);
+        this.#deliver();
+      },
+      (error: unknown) => this.#end(ConnectError.from(error)),
+    );
+  }
+
+  #onMessage(message: Uint8Array): void {
+    if (!this.#rules.isUnary) this.#release();
+    this.#events.onMessage(message);
+  }
+
+  #hold(incompleteBytes: number): void {
+    const bytes = this.#keptBytes + incompleteBytes;
+    if (bytes === 0 && !this.#rules.isUnary) return;
+    this.#partialRequest ??= this.#rules.partialRequests.begin(
+      (why) => this.#end(toConnectError(rejected(why), 0)),
+      uploadsOf(this.#stream),
+    );
+    this.#partialRequest.hold(bytes);
+  }
+
+  #release(): void {
+    this.#partialRequest?.end();
+    this.#partialRequest = undefined;
+    this.#keptBytes = 0;
+  }
+
+  #end(error?: ConnectError): void {
+    if (this.#cutter === undefined) return;
+    this.stop();
+    this.#events.onEnd(error);
+  }
 }
 
 /** Copies a message into a new buffer behind its gRPC length prefix. It is `unpooled`. */
@@ -85,8 +147,4 @@ export function frameOf(message: Uint8Array): Buffer {
   frame.writeUInt32BE(message.byteLength, 1);
   frame.set(message, FRAME_HEAD_BYTES);
   return frame;
-}
-
-function malformed(what: string): ConnectError {
-  return new ConnectError(`protocol error: ${what}`, Code.InvalidArgument);
 }

@@ -11,6 +11,16 @@ export function trailersOf(error?: ConnectError): OutgoingHttpHeaders {
   return Object.fromEntries(trailers);
 }
 
+/** The gRPC specification prescribes UNIMPLEMENTED for a wrong number of messages. */
+export function notOneRequest(): ConnectError {
+  return new ConnectError('the call must have exactly one request message', Code.Unimplemented);
+}
+
+/** The error of a call whose `grpc-timeout` has passed. */
+export function timedOut(): ConnectError {
+  return new ConnectError('the operation timed out', Code.DeadlineExceeded);
+}
+
 /**
  * Changes the status of an undecodable message to INTERNAL, as gRPC specifies. Connect uses
  * `invalid_argument` for it.

@@ -4,7 +4,7 @@ import { compressedFlag, createAsyncIterable, type UniversalServerRequest } from
 import { ByteWriter, FrameCutter } from '@zkl/wire';
 import { frameOf } from '../grpc/grpc-body.js';
 import { checkBinary, checkJson, tooLarge } from '../rpc/request-decoding-limits.js';
-import { COMPRESSIONS, type Decompressor } from './decompress.js';
+import { COMPRESSIONS, type Decompressor } from '../rpc/decompress.js';
 
 /** What the messages of one request are checked against. */
 export interface BodyRules {
@@ -12,8 +12,8 @@ export interface BodyRules {
   /** Size limit of one message, before and after decompression. */
   readonly bytesMax: number;
   readonly decompressor: Decompressor;
-  /** Called before the first byte of the body is read. Throws a `ConnectError` to refuse. */
-  readonly authorize: () => void;
+  /** Called before the first byte of the body is read. Returns the error of a refusal. */
+  readonly authorize: () => ConnectError | undefined;
 }
 
 /**
@@ -40,7 +40,8 @@ export function checkBody(request: UniversalServerRequest, rules: BodyRules): vo
     return message;
   };
   request.body = (async function* (): AsyncGenerator<Uint8Array, void, void> {
-    authorize();
+    const refusal = authorize();
+    if (refusal !== undefined) throw refusal;
     if (protocol === undefined) return yield await checked(await readAll(body, announcedBytes, bytesMax), true);
     const cutter = new FrameCutter(bytesMax);
     for await (const chunk of body) {

@@ -62,20 +62,13 @@ export class BrowserGuard {
    */
   handle(request: HttpRequest, response: HttpResponse, target: RequestTarget, isRead: boolean): 'pass' | 'done' {
     const { origin } = request.headers;
-    const host = hostOf(target.authority);
     if (origin === undefined) {
-      const problem = isRead && request.method !== 'POST' ? this.#problemOfRead(request, host) : undefined;
+      const isChecked = isRead && request.method !== 'POST';
+      const problem = isChecked ? this.#problemOfRead(request, hostOf(target.authority)) : undefined;
       return problem === undefined ? 'pass' : refuse(response, problem);
     }
-    if (!this.#isAllowed(origin)) {
-      const isOwn = host !== undefined && isSameHost(origin, target.authority, securityOf(request.socket).encrypted);
-      if (!isOwn)
-        return refuse(
-          response,
-          `web pages from ${origin} may not call this server: add the origin to corsAllowedOrigins`,
-        );
-      if (!this.#hosts.has(host)) return refuse(response, foreignHost(host));
-    }
+    const problem = this.problemOfOrigin(origin, target.authority, request.socket);
+    if (problem !== undefined) return refuse(response, problem);
     response.setHeader('access-control-allow-origin', origin);
     response.setHeader('vary', 'origin, access-control-request-headers');
     response.setHeader('access-control-expose-headers', EXPOSED_HEADERS);
@@ -90,6 +83,15 @@ export class BrowserGuard {
     });
     response.end();
     return 'done';
+  }
+
+  /** Returns why a request from a web page of `origin` is rejected, if it is. */
+  problemOfOrigin(origin: string, authority: string | undefined, socket: object): string | undefined {
+    if (this.#isAllowed(origin)) return undefined;
+    const host = hostOf(authority);
+    if (host === undefined || !isSameHost(origin, authority, securityOf(socket).encrypted))
+      return `web pages from ${origin} may not call this server: add the origin to corsAllowedOrigins`;
+    return this.#hosts.has(host) ? undefined : foreignHost(host);
   }
 
   /** Checks a request for a static file. A link on any page may lead to one. */

@@ -1,4 +1,3 @@
-import { constants } from 'node:http2';
 import type { HttpRequest, HttpResponse } from './http-types.js';
 
 /**
@@ -6,15 +5,6 @@ import type { HttpRequest, HttpResponse } from './http-types.js';
  * sending and then read the error.
  */
 const DISCARDED_BYTES_MAX = 64 * 1024 * 1024;
-
-/**
- * Returns the body of a request as an iterable. Over HTTP/1.1, Node's default iterator destroys the
- * connection if the body is not read to the end (for example because it is too large), and the
- * client would never see the error. This one does not.
- */
-export function bodyOf(request: HttpRequest): AsyncIterable<Uint8Array> {
-  return 'stream' in request ? request : request.iterator({ destroyOnReturn: false });
-}
 
 /**
  * Returns the response for Connect to write. On a keep-alive connection of HTTP/1.1, Connect would
@@ -46,25 +36,4 @@ export function discardRest(request: HttpRequest): void {
     if (discarded > DISCARDED_BYTES_MAX) request.destroy();
   });
   request.resume();
-}
-
-/**
- * Delay between the end of a response body and the reset of its HTTP/2 stream, so that the trailers
- * are sent first.
- */
-const TRAILERS_MS = 50;
-
-/**
- * Resets an HTTP/2 stream whose response finishes before its request does (RFC 9113, 8.1). The
- * client then stops sending, and the open stream does not delay a graceful shutdown.
- */
-export function endWithAnswer(request: HttpRequest): void {
-  if (!('stream' in request)) return;
-  const { stream } = request;
-  stream.once('finish', () => {
-    if (request.complete) return;
-    setTimeout(() => {
-      if (!stream.closed) stream.close(constants.NGHTTP2_NO_ERROR);
-    }, TRAILERS_MS).unref();
-  });
 }

@@ -1,55 +1,52 @@
+import type { Http2Stream } from 'node:http2';
 import type { Writable } from 'node:stream';
 import {
   Code,
   ConnectError,
   createConnectRouter,
   createContextValues,
-  type ConnectRouter,
   type ConnectRouterOptions,
 } from '@connectrpc/connect';
 import { universalRequestFromNodeRequest, universalResponseToNodeResponse } from '@connectrpc/connect-node';
-import { createAsyncIterable, type UniversalHandler } from '@connectrpc/connect/protocol';
+import { createAsyncIterable, type UniversalHandler, type UniversalServerResponse } from '@connectrpc/connect/protocol';
 import { parseTimeout as parseConnectTimeout } from '@connectrpc/connect/protocol-connect';
 import { parseTimeout as parseGrpcTimeout } from '@connectrpc/connect/protocol-grpc';
 import { TIMER_MS_MAX } from '@zkl/wire';
 import { unpooled } from '../../base/unpooled.js';
 import type { Permit } from '../../security/auth/permit.js';
 import type { ConnectionCharges } from '../../coordination/client-limits/connection-usage.js';
-import { chargeCall, CONNECT_CALL_BYTES } from '../rpc/call-memory-accounting.js';
-import { toConnectError } from '../rpc/connect-error.js';
+import type { CallGate } from '../rpc/call-gate.js';
+import { CONNECT_CALL_BYTES } from '../rpc/call-memory-accounting.js';
+import { reserveReply } from '../rpc/large-reply-backpressure.js';
 import { ENCODED_RESPONSES, EncodedResponses } from '../rpc/pre-encoded-responses.js';
-import { CALL_HOLDING, JSON_RESPONSE, PERMIT, REMOTE_ADDRESS, RpcCall } from '../rpc/call-context-values.js';
-import { reportRefusal, type WrapHandler } from '../rpc/wrapped-router.js';
+import { CALL, CALL_HOLDING, JSON_RESPONSE, RpcCall } from '../rpc/call-context-values.js';
 import { BINARY_OPTIONS, requestBytesMax } from '../rpc/request-decoding-limits.js';
+import type { Router } from '../rpc/wrapped-router.js';
 import type { Logger } from '../../base/logging/logger.js';
-import { checkBody, moveQueryToBody, type BodyRules } from './checked-body.js';
-import { COMPRESSIONS, Decompressor } from './decompress.js';
+import { checkBody, moveQueryToBody } from './checked-body.js';
+import { COMPRESSIONS } from '../rpc/decompress.js';
 import { withTypedError } from '../rpc/add-error-details.js';
 import { fromGrpcWebText } from './grpc-web-text.js';
 import type { HttpRequest, HttpResponse } from './http-types.js';
 import { uploadsOf } from '../port/pings-during-upload.js';
 import { limitedBody } from './partial-body-limits.js';
-import type { PartialRequests } from '../rpc/partial-requests.js';
-import { answeringAtOnce, bodyOf } from './request-body.js';
+import { answeringAtOnce } from './request-body.js';
+
+type Chunks = AsyncIterable<Uint8Array>;
+
+/** An unsent response is in memory twice, because Connect keeps its source too. */
+const COPIES = 2;
 
 /** Node.js would queue 64 KiB of a response. In small chunks, those take over 1 MB of memory. */
 const UNCHARGED_BYTES_MAX = 2048;
 
 /** Options of `createRpcHandler`. */
 export interface RpcHandlerOptions extends ConnectRouterOptions {
-  readonly routes: (router: ConnectRouter) => void;
-  /** The tracing middleware, for refused calls. All others reach it through their services. */
-  readonly spans: WrapHandler | undefined;
+  readonly routes: (router: Router) => void;
+  readonly gate: CallGate;
   readonly logger: Logger;
-  readonly partialRequests: PartialRequests;
-  readonly readMaxBytes: number;
   readonly writeMaxBytes: number;
-  /** Limit on the memory that the running calls of one caller gain by decompression, in bytes. */
-  readonly expandedBytesMax: number;
 }
-
-/** Represents all clients of a server that identifies no callers. */
-const WITHOUT_POLICY = {};
 
 /** Serves the RPC methods through the Connect library. */
 export interface RpcHandler {
@@ -59,60 +56,30 @@ export interface RpcHandler {
 }
 
 /**
- * Serves gRPC, gRPC-Web and Connect. It differs from connect-node's own adapter in four ways:
+ * Serves Connect, gRPC-Web, and gRPC with JSON messages. It differs from connect-node's own adapter
+ * in three ways:
  *
- * - It never throws. In connect-node's adapter an invalid `Host` header crashes the process.
  * - It authorizes a call before it reads the body, and limits what decoding the body may cost.
  * - It logs to the server's logger.
  * - Errors that Connect raises itself, such as an undecodable or oversized message, carry a typed
  *   detail like all other errors.
  */
-export function createRpcHandler({
-  routes,
-  spans,
-  logger,
-  partialRequests,
-  expandedBytesMax,
-  ...options
-}: RpcHandlerOptions): RpcHandler {
+export function createRpcHandler({ routes, gate, logger, ...options }: RpcHandlerOptions): RpcHandler {
   const router = createConnectRouter({
     ...options,
-    acceptCompression: [...COMPRESSIONS],
+    readMaxBytes: gate.options.readMaxBytes,
+    acceptCompression: COMPRESSIONS,
     binaryOptions: BINARY_OPTIONS,
   });
   routes(router);
   const handlers = new Map(router.handlers.map((handler) => [handler.requestPath, handler]));
-  // One for each caller, so that none can delay or throttle the others.
-  const decompressors = new WeakMap<object, Decompressor>();
-  const decompressorOf = (caller: object): Decompressor => {
-    const decompressor = decompressors.get(caller) ?? new Decompressor(expandedBytesMax);
-    decompressors.set(caller, decompressor);
-    return decompressor;
-  };
   return {
     has: (path) => handlers.has(path),
     serve: (path, request, response, permit) => {
       const handler = handlers.get(path);
       if (handler === undefined) return;
-      const load = { bytes: CONNECT_CALL_BYTES, isStream: handler.method.methodKind !== 'unary' };
-      const charged = chargeCall(response, request.socket, permit, load);
-      const rules: BodyRules = {
-        schema: handler.method.input,
-        bytesMax: requestBytesMax(path, options.readMaxBytes),
-        decompressor: decompressorOf(permit?.identity.caller ?? WITHOUT_POLICY),
-        authorize: () => {
-          const failure = permit?.checkBeforeBody(path) ?? charged.failure;
-          if (failure === undefined) return;
-          const refusal = toConnectError(failure, 0);
-          reportRefusal(spans, new RpcCall(handler.method, undefined, permit, request.headers), refusal);
-          throw refusal;
-        },
-      };
-      const encoded = load.isStream
-        ? new EncodedResponses(request.headers['content-type'] ?? '', options.writeMaxBytes)
-        : undefined;
-      serve(handler, request, response, partialRequests, permit, rules, charged.holding, encoded).catch(
-        (error: unknown) => onFailed(logger, handler, error, response),
+      serve(handler, request, response, permit, gate, options.writeMaxBytes).catch((error: unknown) =>
+        onFailed(logger, handler, error, response),
       );
     },
   };
@@ -122,34 +89,44 @@ async function serve(
   handler: UniversalHandler,
   request: HttpRequest,
   response: HttpResponse,
-  partialRequests: PartialRequests,
   permit: Permit | undefined,
-  rules: BodyRules,
-  holding: ConnectionCharges,
-  encoded: EncodedResponses | undefined,
+  gate: CallGate,
+  writeMaxBytes: number,
 ): Promise<void> {
-  // HTTP/1.0 allows a request without `Host`, but Connect needs one to build a URL. No service uses
-  // it.
-  request.headers.host ??= 'localhost';
-  const values = createContextValues().set(PERMIT, permit).set(REMOTE_ADDRESS, request.socket.remoteAddress);
-  values.set(CALL_HOLDING, holding).set(ENCODED_RESPONSES, encoded);
+  const { method, requestPath } = handler;
+  const call = new RpcCall(method, undefined, permit, request.headers);
+  call.address = request.socket.remoteAddress;
+  const { holding, authorize } = gate.admit(response, request.socket, requestPath, call, CONNECT_CALL_BYTES);
+  const isUnary = method.methodKind === 'unary';
+  const encoded = isUnary ? undefined : new EncodedResponses(request.headers['content-type'] ?? '', writeMaxBytes);
+  const values = createContextValues().set(CALL, call).set(CALL_HOLDING, holding).set(ENCODED_RESPONSES, encoded);
   const universal = universalRequestFromNodeRequest(request, response, undefined, values);
   dropOversizedTimeout(universal.header);
-  const streams = handler.method.methodKind === 'bidi_streaming' || handler.method.methodKind === 'client_streaming';
-  const uploads = 'stream' in request ? uploadsOf(request.stream) : undefined;
-  universal.body = limitedBody(bodyOf(request), partialRequests, streams, uploads);
+  const streams = method.methodKind === 'bidi_streaming' || method.methodKind === 'client_streaming';
+  const stream = 'stream' in request ? request.stream : undefined;
+  const { partialRequests, readMaxBytes } = gate.options;
+  universal.body = limitedBody(universal.body as Chunks, partialRequests, streams, stream && uploadsOf(stream));
   const toText = fromGrpcWebText(universal);
-  if (universal.method === 'GET' && handler.method.methodKind === 'unary' && handler.allowedMethods.includes('GET')) {
-    moveQueryToBody(universal);
-  }
-  checkBody(universal, rules);
-  const json: { body?: Uint8Array } = {};
-  if (/^application\/json/i.test(universal.header.get('content-type') ?? '')) values.set(JSON_RESPONSE, json);
-  const answer = await withTypedError(await handler(universal), handler.method.methodKind !== 'unary');
-  if (answer.status === 200 && json.body !== undefined) {
+  if (universal.method === 'GET' && isUnary && handler.allowedMethods.includes('GET')) moveQueryToBody(universal);
+  checkBody(universal, {
+    schema: method.input,
+    bytesMax: requestBytesMax(requestPath, readMaxBytes),
+    decompressor: gate.decompressorOf(permit),
+    authorize,
+  });
+  const respond = async (body: Chunks): Promise<UniversalServerResponse> => {
+    const json: { body?: Uint8Array } = {};
+    if (/^application\/json/i.test(universal.header.get('content-type') ?? '')) values.set(JSON_RESPONSE, json);
+    const answer = await withTypedError(await handler({ ...universal, body }), !isUnary);
+    values.delete(JSON_RESPONSE);
+    if (answer.status !== 200 || json.body === undefined) return answer;
     answer.header?.set('content-length', String(json.body.length));
-    answer.body = createAsyncIterable([json.body]);
-  }
+    return { ...answer, body: createAsyncIterable([json.body]) };
+  };
+  const answer = await (stream !== undefined && handler.allowedMethods.includes('GET')
+    ? withinWindow(stream, handler, holding, universal.body as Chunks, respond)
+    : respond(universal.body as Chunks));
+  if (answer === undefined) return;
   if (encoded !== undefined && answer.body !== undefined) answer.body = encoded.replaceIn(answer.body);
   if (answer.status === 405) answer.header?.set('allow', handler.allowedMethods.join(', '));
   const { body, ...head } = toText?.(answer) ?? answer;
@@ -157,19 +134,53 @@ async function serve(
   await universalResponseToNodeResponse(sent, answeringAtOnce(request, response));
 }
 
-/** Charges each chunk until the connection takes the next, twice: Connect keeps its source too. */
-async function* whileUnsent(
-  body: AsyncIterable<Uint8Array>,
-  response: Writable,
+/**
+ * Serves a read. If its reply does not fit the connection's `ReplyWindow`, drops it, waits, and
+ * runs the read again. Returns undefined if the client has left meanwhile.
+ */
+async function withinWindow(
+  stream: Http2Stream,
+  { method }: UniversalHandler,
   holding: ConnectionCharges,
-): AsyncGenerator<Uint8Array> {
+  body: Chunks,
+  respond: (body: Chunks) => Promise<UniversalServerResponse>,
+): Promise<UniversalServerResponse | undefined> {
+  const request: Uint8Array[] = [];
+  async function* recorded(): Chunks {
+    for await (const chunk of body) {
+      request.push(chunk);
+      yield chunk;
+    }
+  }
+  // A function of its own, because a suspended function would keep the dropped reply in memory.
+  const attempt = async (): Promise<UniversalServerResponse | { readonly space: Promise<void> }> => {
+    const answer = await respond(recorded());
+    if (answer.body === undefined) return answer;
+    const reply: Uint8Array[] = [];
+    for await (const chunk of answer.body) reply.push(chunk);
+    const space = reserveReply(stream, method, COPIES * bytesOf(reply));
+    return space === undefined ? { ...answer, body: createAsyncIterable(reply) } : { space };
+  };
+  const first = await attempt();
+  if (!('space' in first)) return first;
+  holding.add('bufferedBytes', bytesOf(request));
+  await first.space;
+  return stream.destroyed ? undefined : respond(createAsyncIterable(request));
+}
+
+function bytesOf(chunks: readonly Uint8Array[]): number {
+  return chunks.reduce((sum, chunk) => sum + chunk.byteLength, 0);
+}
+
+/** Charges each chunk until the connection takes the next. */
+async function* whileUnsent(body: Chunks, response: Writable, holding: ConnectionCharges): Chunks {
   for await (const chunk of body) {
-    holding.add('bufferedBytes', 2 * chunk.byteLength);
+    holding.add('bufferedBytes', COPIES * chunk.byteLength);
     const isBehind = response.writableLength > UNCHARGED_BYTES_MAX;
     yield unpooled(chunk);
     // The callback of an empty write runs when everything before it has been sent.
     if (isBehind) await new Promise((resolve) => response.write('', resolve));
-    holding.add('bufferedBytes', -2 * chunk.byteLength);
+    holding.add('bufferedBytes', -COPIES * chunk.byteLength);
   }
 }
 

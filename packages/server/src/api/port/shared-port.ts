@@ -181,7 +181,7 @@ export class SharedPort {
     this.#http2 = createHttp2(limits);
     this.#http2.on('request', options.onHttp);
     // Remove node:http2's own `stream` listener, which turns a stream into a `request` event, and
-    // call it only for streams that the gRPC fast path declines.
+    // call it only for streams that the gRPC engine declines.
     const makeRequest = this.#http2.listeners('stream') as StreamListener[];
     this.#http2.removeAllListeners('stream');
     this.#http2.on('stream', (stream: ServerHttp2Stream, headers: IncomingHttpHeaders, ...rest: [number, string[]]) => {

@@ -1,12 +1,11 @@
 import type { IncomingHttpHeaders } from 'node:http2';
-import { createContextKey, type HandlerContext } from '@connectrpc/connect';
+import { Code, ConnectError, createContextKey, type HandlerContext } from '@connectrpc/connect';
 import type { ConnectionCharges } from '../../coordination/client-limits/connection-usage.js';
 import type { Permit } from '../../security/auth/permit.js';
 
-/** The key under which Connect's handler context stores the caller's permit. */
-export const PERMIT = createContextKey<Permit | undefined>(undefined);
+/** The key under which Connect's handler context stores the caller's permit and address. */
+export const CALL = createContextKey<RpcCall | undefined>(undefined);
 export const CALL_HOLDING = createContextKey<ConnectionCharges | undefined>(undefined);
-export const REMOTE_ADDRESS = createContextKey<string | undefined>(undefined);
 /** Set for a unary Connect call in JSON. If a service sets `body`, that is the response. */
 export const JSON_RESPONSE = createContextKey<{ body?: Uint8Array } | undefined>(undefined);
 
@@ -15,12 +14,16 @@ export const JSON_RESPONSE = createContextKey<{ body?: Uint8Array } | undefined>
  * control nor auditing of writes.
  */
 export function permitOf(context: HandlerContext): Permit | undefined {
-  return context instanceof RpcCall ? context.permit : context.values.get(PERMIT);
+  return callOf(context)?.permit;
 }
 
 /** Returns the IP address of the client's connection. */
 export function addressOf(context: HandlerContext): string | undefined {
-  return context instanceof RpcCall ? context.address : context.values.get(REMOTE_ADDRESS);
+  return callOf(context)?.address;
+}
+
+function callOf(context: HandlerContext): RpcCall | undefined {
+  return context instanceof RpcCall ? context : context.values.get(CALL);
 }
 
 /** Returns a request header by its lowercase name, or an empty string if it is missing. */
@@ -38,7 +41,7 @@ export type RpcContext = Pick<HandlerContext, 'timeoutMs' | 'method'> & {
 };
 
 /**
- * The handler context of a unary call that bypasses Connect: its permit, timeout and cancellation
+ * The handler context of a call that bypasses Connect: its permit, timeout and cancellation
  * signal.
  */
 export class RpcCall implements RpcContext {
@@ -51,8 +54,9 @@ export class RpcCall implements RpcContext {
   readonly headers: IncomingHttpHeaders | undefined;
   address: string | undefined;
   readonly #timeoutMs: number | undefined;
+  readonly #startedMs: number;
 
-  /** @param timeoutMs - The client's timeout, or undefined if it set none. */
+  /** @param timeoutMs - What is left of the client's timeout, or undefined if it set none. */
   constructor(
     method: HandlerContext['method'],
     timeoutMs: number | undefined,
@@ -64,14 +68,12 @@ export class RpcCall implements RpcContext {
     this.isDirect = headers === undefined;
     this.method = method;
     this.#timeoutMs = timeoutMs;
+    this.#startedMs = timeoutMs === undefined ? 0 : performance.now();
   }
 
-  /**
-   * Returns the client's original timeout, not the remaining time as Connect does. Services read it
-   * once, as the call arrives.
-   */
+  /** Returns the remaining time, as Connect does. */
   timeoutMs(): number | undefined {
-    return this.#timeoutMs;
+    return this.#timeoutMs === undefined ? undefined : this.#timeoutMs - (performance.now() - this.#startedMs);
   }
 }
 
@@ -93,6 +95,10 @@ class Cancellation {
   removeEventListener(_type: 'abort', listener: () => void): void {
     if (this.#listener === listener) this.#listener = undefined;
     else this.#others?.delete(listener);
+  }
+
+  throwIfAborted(): void {
+    if (this.aborted) throw new ConnectError('the call was cancelled', Code.Canceled);
   }
 
   abort(): void {

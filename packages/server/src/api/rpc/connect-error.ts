@@ -64,6 +64,9 @@ export const CONNECT_CODES: Readonly<Record<ErrorCode, Code>> = {
   RECONFIG_DISABLED: Code.FailedPrecondition,
 };
 
+/** The message for a call of a method that the server does not have. */
+export const NO_METHOD = 'there is no such method; use gRPC reflection to list the available methods';
+
 /**
  * Converts a failure to the error that Connect, gRPC and gRPC-Web send: status, message and an
  * `ErrorDetail`. The znode path is only in the detail, because gRPC percent-encodes the message.

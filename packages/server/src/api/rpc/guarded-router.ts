@@ -1,15 +1,14 @@
 import type { DescMethod } from '@bufbuild/protobuf';
-import type { ConnectRouter } from '@connectrpc/connect';
 import { toConnectError } from './connect-error.js';
 import { rejected } from '../../base/errors/request-failure.js';
 import { permitOf } from './call-context-values.js';
-import { wrapped, type Handler } from './wrapped-router.js';
+import { wrapped, type Handler, type Router } from './wrapped-router.js';
 
 /**
  * Returns a router that checks the caller's permission for the method (`METHOD_NEEDS`) before every
  * call of the services added to it.
  */
-export function guarded(router: ConnectRouter, { isActive }: { readonly isActive: boolean }): ConnectRouter {
+export function guarded(router: Router, { isActive }: { readonly isActive: boolean }): Router {
   return isActive ? wrapped(router, guard) : router;
 }
 

@@ -19,7 +19,7 @@ export type CallAnswer =
 /**
  * The boundary between transports and services on the paths that bypass the Connect library.
  *
- * The gRPC fast path, direct connections and the simulator all deliver whole messages in order, but
+ * The gRPC engine, direct connections and the simulator all deliver whole messages in order, but
  * frame them differently. This directory holds what they share, so that each call is implemented
  * once: the call and stream interfaces, the session and watch streams, and the encoding of errors.
  */

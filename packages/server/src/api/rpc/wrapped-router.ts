@@ -1,6 +1,15 @@
-import type { DescMethod } from '@bufbuild/protobuf';
-import type { ConnectError, ConnectRouter, HandlerContext } from '@connectrpc/connect';
+import type { DescMethod, DescService } from '@bufbuild/protobuf';
+import type { ConnectError, HandlerContext, ServiceImpl } from '@connectrpc/connect';
 import type { RpcCall } from './call-context-values.js';
+
+/** The part of Connect's router with which services are registered. */
+export interface Router {
+  service<S extends DescService>(
+    service: S,
+    implementation: Partial<ServiceImpl<S>>,
+    options?: { readonly shutdownSignal: AbortSignal },
+  ): void;
+}
 
 /** The implementation of one RPC method. */
 export type Handler = (request: unknown, context: HandlerContext) => unknown;
@@ -18,22 +27,15 @@ export function reportRefusal(wrap: WrapHandler | undefined, call: RpcCall, erro
 }
 
 /** Returns a router that applies the middleware `wrap` to every method added to it. */
-export function wrapped(router: ConnectRouter, wrap: WrapHandler | undefined): ConnectRouter {
+export function wrapped(router: Router, wrap: WrapHandler | undefined): Router {
   if (wrap === undefined) return router;
-  const outer: ConnectRouter = {
-    handlers: router.handlers,
+  return {
     service: (service, implementation, options) => {
       const handlers = service.methods.flatMap((method) => {
         const handler = (implementation as Record<string, Handler | undefined>)[method.localName];
         return handler === undefined ? [] : [[method.localName, wrap(method, handler)] as const];
       });
       router.service(service, Object.fromEntries(handlers) as typeof implementation, options);
-      return outer;
-    },
-    rpc: (method, implementation, options) => {
-      router.rpc(method, wrap(method, implementation as Handler) as typeof implementation, options);
-      return outer;
     },
   };
-  return outer;
 }

@@ -1,4 +1,4 @@
-import type { ConnectRouter, ServiceImpl } from '@connectrpc/connect';
+import type { ServiceImpl } from '@connectrpc/connect';
 import {
   AuthService,
   BackupService,
@@ -20,7 +20,7 @@ import { valueBytesPossible } from '../../options/message-sizes.js';
 import type { OpenStream } from '../rpc/rpc-stream.js';
 import { isDiscardedRead, LOADING } from '../../base/errors/snapshot-still-loading.js';
 import { toConnectError } from '../rpc/connect-error.js';
-import { wrapped, type WrapHandler } from '../rpc/wrapped-router.js';
+import { wrapped, type Router, type WrapHandler } from '../rpc/wrapped-router.js';
 import { authService } from './auth-service.js';
 import { backupService, type BackupServiceDependencies } from './backup-service.js';
 import { statusToProto, type ClusterServiceDependencies } from './cluster-service.js';
@@ -70,7 +70,7 @@ export interface RoutesDependencies
  * which knows no transport. They validate a request, turn it into a command or a query, and turn
  * the result into a response. Every transport calls these same implementations.
  */
-export function addServices(router: ConnectRouter, dependencies: RoutesDependencies, handlers: StreamHandlers): void {
+export function addServices(router: Router, dependencies: RoutesDependencies, handlers: StreamHandlers): void {
   const { unary, view, shutdownSignal, coordination, options } = dependencies;
   const { toucher, streams } = coordination;
   router.service(ZnodeService, { ...znodeWrites(unary), ...znodeReads(unary) });

@@ -1,9 +1,25 @@
+import type { Http2Session, Http2Stream } from 'node:http2';
+import type { DescMethod } from '@bufbuild/protobuf';
+import { MethodOptions_IdempotencyLevel as Idempotency } from '@bufbuild/protobuf/wkt';
+
 /** Smaller replies never wait: 1,024 streams hold at most 16 MiB of them. */
-export const LARGE_REPLY_BYTES = 16 * 1024;
+const LARGE_REPLY_BYTES = 16 * 1024;
 const WINDOW_BYTES = 16 * 1024 * 1024;
 
 interface Stream {
   on(event: 'close', listener: () => void): unknown;
+}
+
+const WINDOWS = new WeakMap<Http2Session, ReplyWindow>();
+
+/** See `ReplyWindow.reserve`. Only a read can be run again, so no other call waits. */
+export function reserveReply(stream: Http2Stream, method: DescMethod, bytes: number): Promise<void> | undefined {
+  if (bytes < LARGE_REPLY_BYTES || method.idempotency !== Idempotency.NO_SIDE_EFFECTS) return undefined;
+  const { session } = stream;
+  if (session === undefined || stream.destroyed) return undefined;
+  const window = WINDOWS.get(session) ?? new ReplyWindow();
+  WINDOWS.set(session, window);
+  return window.reserve(stream, bytes);
 }
 
 /**

@@ -1,4 +1,5 @@
 import { connect, type ClientHttp2Session, type IncomingHttpHeaders } from 'node:http2';
+import { brotliCompressSync, deflateSync, gzipSync } from 'node:zlib';
 import {
   create,
   fromBinary,
@@ -8,26 +9,37 @@ import {
   type DescMethod,
   type JsonValue,
 } from '@bufbuild/protobuf';
-import { ClusterService, ErrorDetailSchema, grpcHealthV1, RegisterService, ZnodeService } from '@zkl/protocol';
+import { createClient } from '@connectrpc/connect';
+import { trailerParse } from '@connectrpc/connect/protocol-grpc-web';
+import {
+  ClusterService,
+  ErrorDetailSchema,
+  grpcHealthV1,
+  grpcReflectionV1,
+  RegisterService,
+  ZnodeService,
+} from '@zkl/protocol';
+import { FrameCutter } from '@zkl/wire';
 import * as fc from 'fast-check';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { Owners } from '../../../packages/server/src/coordination/client-limits/per-owner-accounting.js';
 import { Cleanup } from '../../support/cleanup.js';
 import { startServer } from '../../support/cluster.js';
 import { until } from '../../support/until.js';
+import { connectTo } from '../clients.js';
 
 /**
- * Plain unary gRPC takes a fast path through the server, which must behave exactly like the Connect
- * library. These tests send the same requests to two new servers: to one through the fast path, and
- * to the other with a browser's `origin` header, which bypasses the fast path.
+ * zkl's gRPC engine must behave exactly like the Connect library. These tests send the same
+ * requests to two new servers: to one as gRPC, and to the other as gRPC-Web, which Connect serves.
  */
-const BYPASS_FAST_PATH = { origin: 'http://localhost' };
+const GRPC_WEB = { 'content-type': 'application/grpc-web' };
 
 const cleanup = new Cleanup();
-let fastPath: ClientHttp2Session;
+let engine: ClientHttp2Session;
 let connectSession: ClientHttp2Session;
-let fastPathUrl = '';
+let engineUrl = '';
 beforeAll(async () => {
-  fastPath = await open((url) => (fastPathUrl = url));
+  engine = await open((url) => (engineUrl = url));
   connectSession = await open();
 });
 afterAll(() => cleanup[Symbol.asyncDispose]());
@@ -95,6 +107,12 @@ async function ask(
 ): Promise<Answer> {
   const path = `/${method.parent.typeName}/${method.name}`;
   const reply = await exchange(session, path, body, headers);
+  if (session === connectSession) {
+    // gRPC-Web sends its trailers as the last frame of the body.
+    const at = reply.body[0] === 0 ? 5 + reply.body.readUInt32BE(1) : 0;
+    reply.trailers = Object.fromEntries(trailerParse(reply.body.subarray(at + 5)));
+    reply.body = reply.body.subarray(0, at);
+  }
   const end = reply.trailers['grpc-status'] === undefined ? reply.headers : reply.trailers;
   const details = end['grpc-status-details-bin'];
   const detail = details === undefined ? undefined : detailIn(Buffer.from(String(details), 'base64'));
@@ -102,7 +120,7 @@ async function ask(
   expect([end['zkl-error-code'], end['zkl-error-retryable']]).toEqual([code, code && String(retryable)]);
   return {
     httpStatus: reply.headers[':status'],
-    contentType: String(reply.headers['content-type']).replace(/\+proto$/, ''),
+    contentType: String(reply.headers['content-type']).replace(/(-web)?\+proto$/, ''),
     status: end['grpc-status'],
     message: decodeURIComponent((end['grpc-message'] as string | undefined) ?? ''),
     detail,
@@ -135,8 +153,8 @@ function detailIn(status: Buffer): JsonValue {
 
 async function askBoth(method: DescMethod, body: Uint8Array, headers: Record<string, string> = {}): Promise<Answer> {
   const [fast, slow] = await Promise.all([
-    ask(fastPath, method, body, headers),
-    ask(connectSession, method, body, { ...headers, ...BYPASS_FAST_PATH }),
+    ask(engine, method, body, headers),
+    ask(connectSession, method, body, { ...headers, ...GRPC_WEB }),
   ]);
   expect(fast).toEqual(slow);
   return fast;
@@ -188,8 +206,8 @@ const known = [
   callOf(ClusterService.method.listMembers, {}),
 ];
 
-describe('the fast path for plain unary gRPC', () => {
-  it('the gRPC fast path responds like the Connect library to random sequences of calls', async () => {
+describe('the gRPC engine', () => {
+  it('the gRPC engine responds like the Connect library to random sequences of calls', async () => {
     const seen = new Set<unknown>();
     await fc.assert(
       fc.property(fc.array(call, { minLength: 20, maxLength: 60 }), async (calls) => {
@@ -215,9 +233,9 @@ describe('the fast path for plain unary gRPC', () => {
     ['a prefix that is cut off', Buffer.from([0, 0]), '13'],
     ['a message that is cut off', frame(root).subarray(0, -1), '13'],
     ['bytes that are no message', frame(Buffer.from([0xff, 0xff, 0xff])), '13'],
-  ])('the gRPC fast path rejects %s with the same code as the Connect library', async (_what, body, expected) => {
-    const { status, detail } = await ask(fastPath, get, body, {});
-    const other = await ask(connectSession, get, body, BYPASS_FAST_PATH);
+  ])('the gRPC engine rejects %s with the same code as the Connect library', async (_what, body, expected) => {
+    const { status, detail } = await ask(engine, get, body, {});
+    const other = await ask(connectSession, get, body, GRPC_WEB);
     expect([status, (detail as { code: string }).code]).toEqual([
       other.status,
       (other.detail as { code: string }).code,
@@ -225,28 +243,28 @@ describe('the fast path for plain unary gRPC', () => {
     expect(status).toBe(expected);
   });
 
-  it('the gRPC fast path rejects a message over the size limit, and keeps serving', async () => {
+  it('the gRPC engine rejects a message over the size limit, and keeps serving', async () => {
     const message = toBinary(set.input, create(set.input, { path: '/a', data: new Uint8Array(6_000_000) }));
-    const { status, detail } = await ask(fastPath, set, frame(message), {});
+    const { status, detail } = await ask(engine, set, frame(message), {});
     expect([status, detail]).toMatchObject(['8', { code: 'MESSAGE_TOO_LARGE' }]);
     expect((await askBoth(get, frame(root))).status).toBe('0');
   });
 
-  it('the gRPC fast path honours deadlines, and leaves an unparsable one to the Connect library', async () => {
+  it('the gRPC engine honours deadlines, and rejects an unparsable one', async () => {
     expect((await askBoth(get, frame(root), { 'grpc-timeout': '5S' })).status).toBe('0');
-    await askBoth(get, frame(root), { 'grpc-timeout': 'soon' });
+    expect((await askBoth(get, frame(root), { 'grpc-timeout': 'soon' })).status).toBe('13');
     const message = toBinary(get.input, create(get.input, { path: '/', read: { atLeastZxid: 1n << 40n } }));
     const late = await askBoth(get, frame(message), { 'grpc-timeout': '200m' });
     expect(late).toMatchObject({ status: '14', detail: { code: 'NOT_SYNCED' } });
   });
 
-  it('the gRPC fast path cancels a request whose caller has gone away', async () => {
+  it('the gRPC engine cancels a request whose caller has gone away', async () => {
     const message = toBinary(get.input, create(get.input, { path: '/', read: { atLeastZxid: 1n << 40n } }));
     const inFlight = async (): Promise<number> => {
-      const text = await (await fetch(`${fastPathUrl}/metrics`)).text();
+      const text = await (await fetch(`${engineUrl}/metrics`)).text();
       return Number(/^zkl_requests_in_flight(?:\{[^}]*\})? (\d+)$/m.exec(text)?.[1]);
     };
-    const stream = fastPath.request({
+    const stream = engine.request({
       ':method': 'POST',
       ':path': '/zkl.v1.ZnodeService/Get',
       'content-type': 'application/grpc',
@@ -259,9 +277,9 @@ describe('the fast path for plain unary gRPC', () => {
     await until('the call to be given up', async () => (await inFlight()) === 0);
   });
 
-  it('the gRPC fast path serves a message that arrives in fragments', async () => {
+  it('the gRPC engine serves a message that arrives in fragments', async () => {
     const body = frame(root);
-    const stream = fastPath.request({
+    const stream = engine.request({
       ':method': 'POST',
       ':path': '/zkl.v1.ZnodeService/Get',
       'content-type': 'application/grpc',
@@ -275,4 +293,86 @@ describe('the fast path for plain unary gRPC', () => {
     stream.end();
     expect(await status).toBe('0');
   });
+
+  const GET = '/zkl.v1.ZnodeService/Get';
+  const missing = toBinary(get.input, create(get.input, { path: '/missing' }));
+
+  // A gRPC client retries only a call that has failed without response headers of their own.
+  it.each([
+    ['gzip', { 'grpc-encoding': 'gzip' }, frame(gzipSync(missing), 1), '5'],
+    ['deflate', { 'grpc-encoding': 'deflate' }, frame(deflateSync(missing), 1), '5'],
+    ['br', { 'grpc-encoding': 'br' }, frame(brotliCompressSync(missing), 1), '5'],
+    ['gzip, but a plain message', { 'grpc-encoding': 'gzip' }, frame(missing), '5'],
+    ['identity', { 'grpc-encoding': 'identity' }, frame(missing), '5'],
+    ['an allowed origin', { origin: 'http://localhost' }, frame(missing), '5'],
+    ['truncated gzip', { 'grpc-encoding': 'gzip' }, frame(gzipSync(missing).subarray(0, -3), 1), '13'],
+    ['bytes after gzip', { 'grpc-encoding': 'gzip' }, frame(Buffer.concat([gzipSync(missing), missing]), 1), '13'],
+    ['gzip beyond the limit', { 'grpc-encoding': 'gzip' }, frame(gzipSync(Buffer.alloc(6_000_000)), 1), '8'],
+    ['two messages', {}, Buffer.concat([frame(missing), frame(missing)]), '12'],
+  ])('the error of a call with %s is a trailers-only response', async (_what, headers, body, status) => {
+    expect((await exchange(engine, GET, body, headers)).headers['grpc-status']).toBe(status);
+  });
+
+  it('an unknown encoding is refused with the list of the known ones', async () => {
+    const { headers } = await exchange(engine, GET, frame(root, 1), { 'grpc-encoding': 'snappy' });
+    expect(headers).toMatchObject({ 'grpc-status': '12', 'grpc-accept-encoding': 'gzip,deflate,br' });
+  });
+
+  it('a foreign web page is refused', async () => {
+    const { headers } = await exchange(engine, GET, frame(root), { origin: 'https://foreign.example' });
+    expect(headers[':status']).toBe(403);
+  });
+
+  it.each([
+    ['/zkl.v1.WatchService/Watch', Buffer.from([0x0a, 1, 0x2f, 0x10, 3])],
+    ['/grpc.health.v1.Health/Watch', Buffer.alloc(0)],
+  ])('a compressed call of %s ends at its deadline', async (method, request) => {
+    const headers = { 'grpc-encoding': 'gzip', 'grpc-timeout': '100m' };
+    const reply = await exchange(engine, method, frame(gzipSync(request), 1), headers);
+    expect({ ...reply.headers, ...reply.trailers }).toMatchObject({ 'grpc-status': '4' });
+  });
+
+  it.each([0, 2])('a health watch with %i requests fails with UNIMPLEMENTED', async (count) => {
+    const { trailers } = await exchange(engine, '/grpc.health.v1.Health/Watch', Buffer.alloc(5 * count), {});
+    expect(trailers['grpc-status']).toBe('12');
+  });
+
+  it('reflection answers compressed requests in order, beyond the size of its send buffer', async () => {
+    const { input, output } = grpcReflectionV1.ServerReflection.method.serverReflectionInfo;
+    const hosts = Array.from({ length: 40 }, (_, at) => `host-${at}`);
+    const messageRequest = { case: 'fileContainingSymbol', value: ZnodeService.typeName } as const;
+    const frames = hosts.map((host) => frame(gzipSync(toBinary(input, create(input, { host, messageRequest }))), 1));
+    const method = '/grpc.reflection.v1.ServerReflection/ServerReflectionInfo';
+    const { body, trailers } = await exchange(engine, method, Buffer.concat(frames), { 'grpc-encoding': 'gzip' });
+    const cutter = new FrameCutter(Infinity);
+    cutter.push(body);
+    const answered: string[] = [];
+    while (cutter.next()) answered.push(fromBinary(output, cutter.payload).validHost);
+    expect([answered, trailers['grpc-status'], body.byteLength > 200_000]).toEqual([hosts, '0', true]);
+  });
+});
+
+it.each([
+  ['application/grpc', true],
+  ['application/grpc-web', true],
+  ['application/proto', false],
+  ['application/json', false],
+])('a burst of large reads beyond the budget for buffers succeeds: %s', async (type, isFramed) => {
+  using _budget = vi.spyOn(Owners.prototype, 'bufferedBytesMax', 'get').mockReturnValue(32 * 1024 * 1024);
+  await using stack = new Cleanup();
+  const { baseUrl } = await startServer(stack, { timing: { requestTimeoutMs: 120_000 } });
+  const data = Buffer.alloc(1_000_000);
+  await createClient(ZnodeService, connectTo(stack, baseUrl)).create({ path: '/large', data });
+  const session = connect(baseUrl);
+  stack.add(() => session.destroy());
+  const { input } = ZnodeService.method.get;
+  const request = type.endsWith('json')
+    ? Buffer.from('{"path":"/large"}')
+    : toBinary(input, create(input, { path: '/large' }));
+  const read = async (): Promise<boolean> => {
+    const headers = { 'content-type': type };
+    const { body } = await exchange(session, '/zkl.v1.ZnodeService/Get', isFramed ? frame(request) : request, headers);
+    return body.byteLength > data.byteLength;
+  };
+  expect(await Promise.all(Array.from({ length: 40 }, read))).not.toContain(false);
 });

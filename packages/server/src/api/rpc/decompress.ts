@@ -4,8 +4,8 @@ import { Code, ConnectError } from '@connectrpc/connect';
 import { compressionBrotli, compressionGzip } from '@connectrpc/connect-node';
 import type { Compression } from '@connectrpc/connect/protocol';
 import { rejected } from '../../base/errors/request-failure.js';
-import { toConnectError } from '../rpc/connect-error.js';
-import { tooLarge } from '../rpc/request-decoding-limits.js';
+import { toConnectError } from './connect-error.js';
+import { tooLarge } from './request-decoding-limits.js';
 
 const compress = promisify(deflate);
 const decompress = promisify<Uint8Array, { maxOutputLength: number }, Buffer<ArrayBuffer>>(inflate);
@@ -29,7 +29,9 @@ const compressionDeflate: Compression = {
 };
 
 /** The encodings in which requests may be compressed. */
-export const COMPRESSIONS: readonly Compression[] = [compressionGzip, compressionDeflate, compressionBrotli];
+export const COMPRESSIONS: Compression[] = [compressionGzip, compressionDeflate, compressionBrotli];
+
+type CallSignal = Pick<AbortSignal, 'throwIfAborted'> & { addEventListener(type: 'abort', listener: () => void): void };
 
 const CONCURRENT_MAX = 4;
 /** A message that expands by no more than this is not counted, and so is never throttled. */
@@ -45,7 +47,7 @@ export class Decompressor {
   /** The last task of each lane. A new task waits for the lane that was used longest ago. */
   readonly #lanes: Promise<void>[] = [];
   /** By how many bytes the latest message of each running call has expanded. */
-  readonly #expanded = new Map<AbortSignal, number>();
+  readonly #expanded = new Map<CallSignal, number>();
   #expandedBytes = 0;
 
   constructor(expandedBytesMax: number) {
@@ -58,7 +60,7 @@ export class Decompressor {
    *
    * @param call - Must be aborted when the call ends, whatever its outcome.
    */
-  run(compression: Compression, bytes: Uint8Array, bytesMax: number, call: AbortSignal): Promise<Uint8Array> {
+  run(compression: Compression, bytes: Uint8Array, bytesMax: number, call: CallSignal): Promise<Uint8Array> {
     const previous = this.#lanes.length < CONCURRENT_MAX ? undefined : this.#lanes.shift();
     const result = Promise.resolve(previous).then(async () => {
       call.throwIfAborted();
@@ -72,7 +74,7 @@ export class Decompressor {
     return result;
   }
 
-  #charge(call: AbortSignal, bytes: number): void {
+  #charge(call: CallSignal, bytes: number): void {
     const before = this.#expanded.get(call);
     const total = this.#expandedBytes - (before ?? 0) + bytes;
     if (total > this.#expandedBytesMax) throw toConnectError(rejected('THROTTLED'), 0);
