@@ -77,12 +77,23 @@ describe('a preview', () => {
     );
   });
 
-  it('starts near the first difference', () => {
+  it('starts at the word that has the first difference', () => {
     const common = `${'x'.repeat(500)}{\n  "timeoutMs": `;
     expect(previewChange(encode(`${common}10}`), encode(`${common}25}`))).toEqual({
-      before: '… "timeoutMs": 10}',
-      after: '… "timeoutMs": 25}',
+      common: `…${'x'.repeat(15)}{ "timeoutMs": `,
+      before: '10}',
+      after: '25}',
     });
+  });
+
+  it.each([
+    ['port=5432', 'port=5433', 'port=', '5432', '5433'],
+    ['a:\n b', 'a:\n\tb', 'a: ', '·b', '\\tb'],
+    ['on', 'on\n', 'on', '', '\\n'],
+    ['né', 'nè', '', 'né', 'nè'],
+    ['same', 'same', '', 'same', 'same'],
+  ])('tells %j from %j', (one, other, common, before, after) => {
+    expect(previewChange(encode(one), encode(other))).toEqual({ common, before, after });
   });
 
   it('tells null, empty and binary data apart', () => {

@@ -1,6 +1,6 @@
 import type { ChangeEvent } from '@zkl/client-sdk/web';
 import { parentOf } from '../znode-paths.js';
-import { previewChange } from '../value/value-preview.js';
+import { previewChange, type ChangePreview } from '../value/value-preview.js';
 
 /** The number of recent entries that are kept. */
 export const ENTRIES_MAX = 2_000;
@@ -11,7 +11,7 @@ export const PARENTS_MAX = 5_000;
 const BUSIEST_MAX = 10;
 
 export type FeedEntry = { readonly atMs: number } & (
-  | (Pick<ChangeEvent, 'type' | 'path' | 'zxid'> & { readonly before: string; readonly after: string })
+  | (Pick<ChangeEvent, 'type' | 'path' | 'zxid'> & ChangePreview)
   | { readonly type: 'gap'; readonly reason: string }
 );
 
@@ -51,8 +51,7 @@ export class ChangeFeed {
   }
 
   add({ type, path, zxid, data, previousData }: ChangeEvent, atMs: number): void {
-    const { before, after } = previewChange(previousData, data);
-    this.#push({ atMs, type, path, zxid, before, after });
+    this.#push({ atMs, type, path, zxid, ...previewChange(previousData, data) });
     const interval = this.#intervals.at(-1)!;
     interval.total++;
     const parent = parentOf(path);

@@ -4,9 +4,10 @@ import { useRows } from '../tree/use-virtual-rows.js';
 import { Empty } from '../ui/empty-state.js';
 import { PathLink } from '../ui/path-link.js';
 import { Zxid } from '../ui/zxid.js';
+import type { ChangePreview } from '../value/value-preview.js';
 import type { FeedEntry } from './change-feed.js';
 
-const ROW_PX = 34;
+const ROW_PX = 40;
 
 export interface ChangeTableProps {
   readonly entries: readonly FeedEntry[];
@@ -14,9 +15,11 @@ export interface ChangeTableProps {
   readonly isPaused: boolean;
   /** The user has scrolled, or has moved the focus to a row. */
   readonly onBrowse: () => void;
+  /** Shown while there are no entries. */
+  readonly children: string;
 }
 
-export function ChangeTable({ entries, withValues, isPaused, onBrowse }: ChangeTableProps) {
+export function ChangeTable({ entries, withValues, isPaused, onBrowse, children }: ChangeTableProps) {
   const list = useRows(entries.length, ROW_PX);
   useLayoutEffect(() => {
     if (!isPaused) list.scrollToOffset(0);
@@ -49,7 +52,7 @@ export function ChangeTable({ entries, withValues, isPaused, onBrowse }: ChangeT
           </div>
         </div>
       </div>
-      {entries.length === 0 && <Empty title="No changes yet">Changes appear here as they are committed.</Empty>}
+      {entries.length === 0 && <Empty title="No changes yet">{children}</Empty>}
     </div>
   );
 }
@@ -79,18 +82,23 @@ function ChangeRow({ entry, index, withValues }: ChangeRowProps) {
           <span role="cell">
             <PathLink path={entry.path} />
           </span>
-          {withValues && <ValueCell before={entry.before} after={entry.after} />}
+          {withValues && <ValueCell {...entry} />}
         </>
       )}
     </div>
   );
 }
 
-function ValueCell({ before, after }: { readonly before: string; readonly after: string }) {
+function ValueCell({ common, before, after }: ChangePreview) {
   // The change was received while values were not shown.
   if (before === '' && after === '') return <small role="cell">not loaded</small>;
   return (
-    <code role="cell">
+    <code role="cell" title={`${common}${before}\n${common}${after}`.trim()}>
+      {common !== '' && (
+        <span>
+          <bdi dir="ltr">{common}</bdi>
+        </span>
+      )}
       {before !== '' && <del>{before}</del>} {after !== '' && <ins>{after}</ins>}
     </code>
   );

@@ -2,7 +2,8 @@ import { signal } from '@preact/signals';
 import { Pause, Play } from 'lucide';
 import { useState } from 'preact/hooks';
 import { count, escapeControls } from '../format.js';
-import { may, readableRoots, refusal } from '../app-shell/connection.js';
+import { usePolled } from '../app-shell/poll-while-visible.js';
+import { LOCAL, may, readableRoots, refusal } from '../app-shell/connection.js';
 import { outage } from '../app-shell/connection-heartbeat.js';
 import { linkTo } from '../app-shell/view-links.js';
 import { navigate, route } from '../app-shell/router.js';
@@ -32,6 +33,11 @@ export function ChangesPage() {
   const feed = isPaused ? paused.feed : live;
   const pause = (): void => setPaused({ key, feed });
   const problem = paths.length === 0 ? 'You may not read this path.' : live.problem;
+  const { value: missing } = usePolled(
+    async (client, signal) => may('read', path) && !(await client.exists(path, { ...LOCAL, signal })) && path,
+    2_000,
+    [path],
+  );
   const submit = (event: SubmitEvent): void => {
     event.preventDefault();
     const typed = new FormData(event.target as HTMLFormElement).get('path') as string;
@@ -71,7 +77,11 @@ export function ChangesPage() {
         </button>
       </div>
       <div class="feed">
-        <ChangeTable entries={feed.entries} withValues={withValues} isPaused={isPaused} onBrowse={pause} />
+        <ChangeTable entries={feed.entries} withValues={withValues} isPaused={isPaused} onBrowse={pause}>
+          {missing === path
+            ? `There is no znode "${escapeControls(path)}" at the moment.`
+            : 'Changes appear here as they are committed.'}
+        </ChangeTable>
         <BusiestParents busiest={feed.busiest} />
       </div>
     </main>

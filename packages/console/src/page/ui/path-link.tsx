@@ -6,7 +6,7 @@ import { nameOf, parentOf } from '../znode-paths.js';
 export const PathLink = ({ path, emphasized = path }: { readonly path: string; readonly emphasized?: string }) => (
   <a class="path" href={linkTo('tree', path)}>
     <span>{escapeControls(emphasized.slice(0, emphasized.lastIndexOf('/') + 1))}</span>
-    {escapeControls(nameOf(emphasized))}
+    <bdi>{escapeControls(nameOf(emphasized))}</bdi>
     {emphasized !== path && <span>{escapeControls(path.slice(emphasized.length))}</span>}
   </a>
 );

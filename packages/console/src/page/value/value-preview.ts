@@ -3,7 +3,8 @@ import { decodeText } from './value-text.js';
 
 const PREVIEW_BYTES = 120;
 /** The number of unchanged bytes that precede the first difference in a preview. */
-const CONTEXT_BYTES = 16;
+const CONTEXT_BYTES = 32;
+const WORD_BYTES_MAX = 6;
 
 /** Moves an index back to the start of a UTF-8 sequence. */
 function characterStart(data: Uint8Array, index: number): number {
@@ -12,38 +13,49 @@ function characterStart(data: Uint8Array, index: number): number {
   return start;
 }
 
+/** Leading white space is made visible, because it may be all that has changed. */
 function excerpt(bytes: Uint8Array): string {
   const text = bytes.includes(0) ? undefined : decodeText(bytes);
-  if (text !== undefined) return escapeControls(text.replace(/[ \t]*\r?\n[ \t]*/g, ' '));
-  return hexOf(bytes);
+  if (text === undefined) return hexOf(bytes);
+  const marked = text.replace(/^\s+/, (space) => escapeControls(space).replaceAll(' ', '·'));
+  return escapeControls(marked.replace(/[ \t]*\r?\n[ \t]*/g, ' '));
 }
 
-/** One short line of a value, from the byte at `from`. It keeps no reference to the data. */
-export function previewValue(data: Uint8Array | null, from = 0): string {
+/** One short line of a value, from the byte at `start`. It keeps no reference to the data. */
+export function previewValue(data: Uint8Array | null, start = 0): string {
   if (data === null) return 'null';
   if (data.length === 0) return '""';
-  const start = characterStart(data, from);
   const end = characterStart(data, start + PREVIEW_BYTES);
-  return `${start > 0 ? '…' : ''}${excerpt(data.subarray(start, end))}${end < data.length ? '…' : ''}`;
+  return `${excerpt(data.subarray(start, end))}${end < data.length ? '…' : ''}`;
 }
 
+/** The index of the first difference, or of the word or number that contains it; 0 if there is none. */
+function differenceStart(before: Uint8Array, after: Uint8Array): number {
+  let common = 0;
+  while (common < before.length && before[common] === after[common]) common++;
+  if (common === before.length && common === after.length) return 0;
+  const start = characterStart(before, common);
+  if ([before, after].some((data) => /\s/.test(String.fromCharCode(data[start] ?? 0)))) return start;
+  const preceding = String.fromCharCode(...before.subarray(Math.max(0, start - WORD_BYTES_MAX), start));
+  return start - /\w*$/.exec(preceding)![0].length;
+}
+
+/** Both values start with `common`, and continue with `before` and `after`. */
+export type ChangePreview = Readonly<Record<'common' | 'before' | 'after', string>>;
+
 /**
- * Previews of a value before and after a change. Both start shortly before the first difference,
- * because the beginnings of two versions of a document are mostly equal. Undefined data gives `''`.
+ * Previews a change from its first difference on, because the beginnings of two versions of a
+ * document are mostly equal. Undefined data gives `''`.
  */
 export function previewChange(
   before: Uint8Array | null | undefined,
   after: Uint8Array | null | undefined,
-): { before: string; after: string } {
-  let from = 0;
-  if (before && after) {
-    let common = 0;
-    while (common < before.length && before[common] === after[common]) common++;
-    const isEqual = common === before.length && common === after.length;
-    if (!isEqual && common > 2 * CONTEXT_BYTES) from = common - CONTEXT_BYTES;
-  }
+): ChangePreview {
+  const start = before && after ? differenceStart(before, after) : 0;
+  const from = before ? characterStart(before, Math.max(0, start - CONTEXT_BYTES)) : 0;
   return {
-    before: before === undefined ? '' : previewValue(before, from),
-    after: after === undefined ? '' : previewValue(after, from),
+    common: before ? `${from > 0 ? '…' : ''}${excerpt(before.subarray(from, start))}` : '',
+    before: before === undefined ? '' : previewValue(before, start),
+    after: after === undefined ? '' : previewValue(after, start),
   };
 }
