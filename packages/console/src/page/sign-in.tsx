@@ -1,6 +1,7 @@
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { escapeControls, messageOf } from './format.js';
 import { Logo } from './ui/icon.js';
+import { tabStorage, TOKEN_KEY } from './app-shell/browser-storage.js';
 import { caller, refusal } from './app-shell/connection.js';
 import { acceptsTokens, isProxied, signIn } from './app-shell/credentials.js';
 
@@ -17,7 +18,11 @@ export function SignInPage({ onSignOut }: { readonly onSignOut: () => void }) {
         ) : (
           <p>The access policy allows {escapeControls(name)} neither to read a znode nor to observe the cluster.</p>
         )}
-        {(name !== 'anyone' || isProxied()) && <button onClick={onSignOut}>Sign out</button>}
+        {name !== 'anyone' || isProxied() ? (
+          <button onClick={onSignOut}>Sign out</button>
+        ) : (
+          tabStorage?.getItem(TOKEN_KEY) && <button onClick={onSignOut}>Continue without a token</button>
+        )}
       </div>
     </main>
   );

@@ -44,7 +44,7 @@ export function TreeList({ model, rows, selected, typedPath, filter }: TreeListP
   return (
     <>
       {top?.kind === 'znode' && top.depth > 0 && top.position > 0 && <ParentBar row={top} onCollapse={collapse} />}
-      {rows.count === 0 && !isLoading && (
+      {(filter === '' ? rows.count === 0 : rows.firstMatch === undefined) && !isLoading && (
         <p class="no-rows">{filter !== '' ? 'No listed name contains this text.' : 'The tree is empty.'}</p>
       )}
       <div

@@ -40,15 +40,18 @@ interface Run {
 /** The last result of filtering a list, so that a change in one list does not filter all others. */
 const filtered = new WeakMap<readonly string[], { readonly key: string; readonly names: readonly string[] }>();
 
+const patternOf = (filter: string): RegExp =>
+  new RegExp(
+    filter.replace(/[^\p{L}\p{N}]/gu, (char) => `\\u{${char.codePointAt(0)!.toString(16)}}`),
+    'iu',
+  );
+
 function filterNames(names: readonly string[], filter: string, keep: readonly string[]): readonly string[] {
   if (filter === '') return names;
   const key = [filter, ...keep].join('/');
   const last = filtered.get(names);
   if (last?.key === key) return last.names;
-  const pattern = new RegExp(
-    filter.replace(/[^\p{L}\p{N}]/gu, (char) => `\\u{${char.codePointAt(0)!.toString(16)}}`),
-    'iu',
-  );
+  const pattern = patternOf(filter);
   const kept = new Set(keep);
   const result = names.filter((name) => pattern.test(name) || (kept.size > 0 && kept.has(name)));
   filtered.set(names, { key, names: result });
@@ -85,6 +88,16 @@ export class TreeRows {
 
   get count(): number {
     return this.#count;
+  }
+
+  /** The path of the first row whose name contains the filter. Only expanded znodes precede it. */
+  get firstMatch(): string | undefined {
+    const pattern = patternOf(this.#filter);
+    for (let index = 0; index < this.#count; index++) {
+      const { kind, path } = this.at(index)!;
+      if (kind === 'znode' && pattern.test(nameOf(path))) return path;
+    }
+    return undefined;
   }
 
   at(index: number): Row | undefined {

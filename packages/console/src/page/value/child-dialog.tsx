@@ -8,7 +8,10 @@ import { draftOf, setDraft } from './drafts.js';
 /** Asks for the name of a new child, and starts a draft for it. The znode is created on saving. */
 export function ChildDialog({ path, onClose }: { readonly path: string; readonly onClose: () => void }) {
   const start = async (form: FormData): Promise<void> => {
-    const child = childOf(path, form.get('name') as string);
+    const name = form.get('name') as string;
+    if (name.trim() === '' || name.startsWith('/'))
+      throw new Error('Enter a name, such as app, or a path without the first /, such as config/app.');
+    const child = childOf(path, name);
     // This also validates the name.
     if ((await client.value.exists(child, LOCAL)) !== undefined) throw new Error(`${child} already exists.`);
     if (draftOf(child) === undefined) setDraft(child, { text: '', baseMzxid: undefined });

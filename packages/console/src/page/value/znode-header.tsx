@@ -66,6 +66,7 @@ function Usage({ name, used, soft, hard, show }: UsageProps) {
         {show(used)}
         {hard !== undefined && ` of ${show(hard)}`}
       </span>
+      {used > (hard ?? Infinity) && <small> over the hard limit, so it cannot grow</small>}
       {soft !== undefined && <small> soft limit {show(soft)}</small>}
     </Fact>
   );
