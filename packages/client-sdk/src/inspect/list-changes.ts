@@ -38,7 +38,7 @@ export interface ChangeListing {
 
 /**
  * Lists the changes at or below `path`, up to the zxid `until`. With `from`, the listing starts at
- * that write, and has no `epochEnds`.
+ * that write, and has no `epochEnds`. With `pagesMax`, it may end before `until`.
  *
  * @param isEnough - If it returns false, the other servers are asked too, because the change
  *   history of each one reaches back only to its own last start.
@@ -48,13 +48,13 @@ export async function listChanges(
   path: string,
   until: bigint,
   isEnough: (listing: ChangeListing) => boolean,
-  { from, ...options }: CallOptions & { readonly from?: bigint },
+  { from, pagesMax = Infinity, ...options }: CallOptions & { readonly from?: bigint; readonly pagesMax?: number },
 ): Promise<ChangeListing> {
   const { caller } = client as Client & { readonly caller: Caller };
   const access = caller.clusterAccess;
   const soon = { ...options, timeoutMs: OTHER_TIMEOUT_MS };
   const listAt = (endpoint?: Endpoint): Promise<ChangeListing> =>
-    allPages(caller, from, until, (cursor) => {
+    allPages(caller, from, until, pagesMax, (cursor) => {
       const request = { path: caller.rooted(path), cursor, atLeastZxid: until, withArchive: true };
       const method = InspectService.method.listChanges;
       const result = (reply: ListChangesResponse): ListChangesResponse => reply;
@@ -80,12 +80,13 @@ async function allPages(
   caller: Caller,
   from: bigint | undefined,
   until: bigint,
+  pagesMax: number,
   ask: (cursor: string) => Promise<ListChangesResponse>,
 ): Promise<ChangeListing> {
   const found: PastChange[] = [];
   const epochEnds: bigint[] = [];
   let [rememberedAfter, partialThrough] = [0n, 0n];
-  let sinceMs = 0;
+  let [sinceMs, pages] = [0, 0];
   let cursor = from === undefined ? '' : `${from >> 32n}:${from & 0xffff_ffffn}:0`;
   do {
     const page = await ask(cursor);
@@ -96,7 +97,7 @@ async function allPages(
     epochEnds.push(...page.epochEndZxids);
     sinceMs = Math.max(sinceMs, page.changesSinceMs);
     cursor = page.nextCursor;
-  } while (cursor !== '' && (found.at(-1)?.zxid ?? 0n) <= until);
+  } while (cursor !== '' && ++pages < pagesMax && (found.at(-1)?.zxid ?? 0n) <= until);
   const changes = found.filter(({ zxid }) => zxid > rememberedAfter && zxid <= until);
   return { changes, rememberedAfter, sinceMs, partialThrough, epochEnds };
 }

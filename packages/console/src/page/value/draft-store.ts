@@ -3,6 +3,8 @@ export interface Draft {
   readonly text: string;
   /** The mzxid of the value that was edited; undefined if the znode did not exist. */
   readonly baseMzxid: bigint | undefined;
+  /** An earlier state of the text that the page has sent to be saved. A reload forgets it. */
+  readonly sentText?: string | undefined;
 }
 
 type DraftStorage = Pick<Storage, 'getItem' | 'setItem' | 'removeItem' | 'key' | 'length'>;

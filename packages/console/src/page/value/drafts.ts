@@ -1,5 +1,6 @@
 /** The unsaved values of the current caller in this browser tab. */
 import { computed, signal } from '@preact/signals';
+import { escapeControls } from '../format.js';
 import { caller } from '../app-shell/connection.js';
 import { draftKeyPrefix, tabStorage } from '../app-shell/browser-storage.js';
 import { DraftStore, type Draft } from './draft-store.js';
@@ -10,7 +11,23 @@ const store = computed(() =>
 const revision = signal(0);
 
 export const draftPaths = signal<readonly string[]>([]);
-store.subscribe(({ paths }) => (draftPaths.value = paths));
+
+/** The drafts of a visitor without a token, who keeps them when signing in. */
+let anonymous: DraftStore | undefined;
+store.subscribe((current) => {
+  if (anonymous !== undefined && caller.peek() !== undefined) moveDrafts(anonymous, current);
+  anonymous = caller.peek() === 'anyone' ? current : undefined;
+  draftPaths.value = current.paths;
+});
+
+function moveDrafts(from: DraftStore, to: DraftStore): void {
+  for (const path of from.paths) {
+    const question = `You have an earlier draft of ${escapeControls(path)}. Replace it with the one from before you signed in?`;
+    if (to.get(path) !== undefined && !confirm(question)) continue;
+    to.set(path, from.get(path)!);
+    from.delete(path);
+  }
+}
 
 // The session storage does not outlive the tab.
 addEventListener('beforeunload', (event) => {
@@ -30,4 +47,10 @@ export function setDraft(path: string, draft: Draft | undefined): void {
   else store.value.set(path, draft);
   revision.value++;
   if (store.value.paths.length !== draftPaths.value.length) draftPaths.value = store.value.paths;
+}
+
+/** Records the text that is being saved, so that its arrival is not taken for a conflict. */
+export function markSent(path: string, sentText: string | undefined): void {
+  const draft = store.value.get(path);
+  if (draft !== undefined) setDraft(path, { ...draft, sentText });
 }

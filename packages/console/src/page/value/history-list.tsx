@@ -2,6 +2,7 @@ import type { ZnodeVersion } from '@zkl/client-sdk/web';
 import { useState } from 'preact/hooks';
 import { bytes, clock, escapeControls, messageOf, zxidText } from '../format.js';
 import { Zxid } from '../ui/zxid.js';
+import { useDeletionTime } from './deletions.js';
 import { useHistory } from './use-znode.js';
 import type { Znode } from './conditional-writes.js';
 
@@ -14,6 +15,7 @@ const PAGES_MAX = 20;
 export interface HistoryListProps {
   readonly path: string;
   readonly znode: Znode | undefined;
+  readonly deletedAt: bigint | undefined;
   /** The time since which the server's change history is complete, if it is known. */
   readonly sinceMs: number | undefined;
   /** The earlier version that is shown; undefined for the current one. */
@@ -28,10 +30,15 @@ function timeText(atMs: number): string {
   return `${date.toLocaleDateString('en-GB', { day: 'numeric', month: 'short' })} ${clock(atMs)}`;
 }
 
-export function HistoryList({ path, znode, sinceMs, selected, onSelect }: HistoryListProps) {
+function DeletionTime({ path, zxid }: { readonly path: string; readonly zxid: bigint }) {
+  const atMs = useDeletionTime(path, zxid);
+  return <small>{atMs !== undefined && timeText(atMs)}</small>;
+}
+
+export function HistoryList({ path, znode, deletedAt, sinceMs, selected, onSelect }: HistoryListProps) {
   const [pages, setPages] = useState(1);
   const limit = pages * ((znode?.stat.dataLength ?? 0) > LARGE_BYTES ? PAGE_VERSIONS_LARGE : PAGE_VERSIONS);
-  const { value: history, error } = useHistory(path, znode?.stat.mzxid, limit);
+  const { value: history, error } = useHistory(path, znode?.stat.mzxid ?? deletedAt, limit);
   return (
     <section class="history" aria-label="History">
       <h2>History</h2>
@@ -42,7 +49,7 @@ export function HistoryList({ path, znode, sinceMs, selected, onSelect }: Histor
         if (stat === undefined)
           return (
             <div key={key} class="version">
-              <b class="bad">Deleted</b> {zxid !== undefined && <Zxid of={zxid} />} {by}
+              <b class="bad">Deleted</b> <span /> <DeletionTime path={path} zxid={zxid!} /> <Zxid of={zxid!} /> {by}
             </div>
           );
         // The history can be one read behind the znode. A version without a zxid is the oldest.
@@ -65,7 +72,9 @@ export function HistoryList({ path, znode, sinceMs, selected, onSelect }: Histor
       {history?.more && pages < PAGES_MAX && <button onClick={() => setPages(pages + 1)}>Show older versions</button>}
       <small>
         {history === undefined
-          ? error !== undefined && messageOf(error)
+          ? error === undefined
+            ? 'Loading'
+            : messageOf(error)
           : history.more
             ? pages === PAGES_MAX && 'Use zkl history for older versions.'
             : history.rememberedAfter === 0n

@@ -1,11 +1,15 @@
 import type { Client } from '@zkl/client-sdk/web';
+import { escapeControls, messageOf, plural } from '../format.js';
 import { usePolled, type Polled } from '../app-shell/poll-while-visible.js';
 import { LOCAL, may } from '../app-shell/connection.js';
+import { linkTo } from '../app-shell/view-links.js';
 import { parentOf } from '../znode-paths.js';
 import { Empty } from '../ui/empty-state.js';
+import { useDeletedDescendants } from './deletions.js';
 import { undoCommand } from './equivalent-commands.js';
 
 const POLL_MS = 1_000;
+const LISTED_MAX = 200;
 
 async function readMissingParents(from: Client, path: string, signal: AbortSignal): Promise<string[]> {
   const missing: string[] = [];
@@ -22,21 +26,51 @@ export function useMissingParents(path: string): Polled<readonly string[]> {
 }
 
 /** Takes the place of the value of a znode that does not exist. */
-export function MissingZnode({ path }: { readonly path: string }) {
+export function MissingZnode({ path, deletedAt }: { readonly path: string; readonly deletedAt: bigint | undefined }) {
   const parents = useMissingParents(path).value;
   // An undo of this znode alone would restore only a part of a deleted subtree.
   const top = parents && (parents[0] ?? path);
   return (
-    <Empty title="This znode does not exist">
-      If it was deleted recently, the history has its last values.
-      {top !== undefined && may('write', top) && (
-        <>
-          <br />
-          To restore a whole subtree, run:
-          <br />
-          <code class="literal">{undoCommand(top)}</code>
-        </>
-      )}
-    </Empty>
+    <>
+      <Empty title="This znode does not exist">
+        If it was deleted recently, the history has its last values.
+        {top !== undefined && may('write', top) && (
+          <>
+            <br />
+            To restore a whole subtree, run:
+            <br />
+            <code class="literal">{undoCommand(top)}</code>
+          </>
+        )}
+      </Empty>
+      {deletedAt !== undefined && <FormerDescendants key={deletedAt} path={path} zxid={deletedAt} />}
+    </>
+  );
+}
+
+function FormerDescendants({ path, zxid }: { readonly path: string; readonly zxid: bigint }) {
+  const { value, error } = useDeletedDescendants(path, zxid);
+  if (error !== undefined) return <p class="notice">Its former children cannot be listed. {messageOf(error)}</p>;
+  if (value === undefined || value.paths.length === 0) return null;
+  const { paths, isComplete } = value;
+  // The upper levels are kept, because their pages list the lower ones.
+  const listed = paths.toSorted((a, b) => a.split('/').length - b.split('/').length).slice(0, LISTED_MAX);
+  return (
+    <div class="children deleted">
+      <p class="quiet">
+        Deleted below it: {!isComplete && 'at least '}
+        {plural(paths.length, 'znode')}, not counting ephemeral ones.
+        {paths.length > LISTED_MAX && ` Only ${LISTED_MAX} are listed.`} Open one to restore it.
+      </p>
+      <ul aria-label="Deleted znodes">
+        {listed.toSorted().map((below) => (
+          <li key={below}>
+            <a href={linkTo('tree', below)} title={escapeControls(below)}>
+              <b>{escapeControls(below.slice(path.length + 1))}</b>
+            </a>
+          </li>
+        ))}
+      </ul>
+    </div>
   );
 }

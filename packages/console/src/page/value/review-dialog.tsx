@@ -1,3 +1,4 @@
+import type { Stat } from '@zkl/client-sdk/web';
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
 import { findSyntaxProblem } from '../../syntax.js';
 import { escapeControls, messageOf, plural } from '../format.js';
@@ -6,6 +7,7 @@ import { client } from '../app-shell/connection.js';
 import { ConfirmDialog } from '../ui/confirm-dialog.js';
 import { createCommand, setCommand } from './equivalent-commands.js';
 import { CreateFields, type CreateForm } from './create-fields.js';
+import { draftOf, markSent } from './drafts.js';
 import { DiffView } from './editor.js';
 import { parseTtl } from './form-numbers.js';
 import { useMissingParents } from './missing-znode.js';
@@ -16,7 +18,7 @@ import { createZnode, isSameWrite, replaceValue, type CreateSettings, type Znode
 export type Proposal = { readonly data: Uint8Array | null } & (
   | { readonly source: 'draft'; readonly baseMzxid: bigint | undefined }
   | { readonly source: 'file' }
-  | { readonly source: 'history'; readonly zxid: bigint | undefined; readonly version: number | undefined }
+  | { readonly source: 'history'; readonly zxid: bigint | undefined; readonly stat: Stat | undefined }
 );
 
 export interface ReviewDialogProps {
@@ -59,6 +61,10 @@ async function write(
   return outcome.path;
 }
 
+/** The base of a draft advances during its review if the page's previous save arrives only then. */
+const undoesChange = (path: string, proposal: Proposal, { stat }: Znode): boolean =>
+  proposal.source === 'draft' && ![proposal.baseMzxid, draftOf(path)?.baseMzxid].includes(stat.mzxid);
+
 function verbOf({ source }: Proposal, reviewed: Znode | undefined, isOverwrite: boolean): string {
   if (source === 'history') return reviewed === undefined ? 'Restore' : 'Revert';
   if (reviewed === undefined) return 'Create';
@@ -92,8 +98,7 @@ export function ReviewDialog({ path, znode, proposal, format, draftText, onWritt
   const isTtlInvalid = reviewed === undefined && form.mode === 'ttl' && ttlMs === undefined;
   const isOutdated = phase !== 'writing' && !isSameWrite(znode?.stat, reviewed?.stat);
   const isStored = phase !== 'writing' && znode !== undefined && equalData(znode.data, data);
-  const isOverwrite =
-    proposal.source === 'draft' && reviewed !== undefined && proposal.baseMzxid !== reviewed.stat.mzxid;
+  const isOverwrite = reviewed !== undefined && undoesChange(path, proposal, reviewed);
   const problem = useMemo(
     () =>
       (format === 'JSON' || format === 'YAML') && data ? findSyntaxProblem(format, decodeText(data) ?? '') : undefined,
@@ -107,6 +112,7 @@ export function ReviewDialog({ path, znode, proposal, format, draftText, onWritt
   });
   const confirm = async (): Promise<void> => {
     setPhase('writing');
+    if (proposal.source === 'draft') markSent(path, decodeText(data));
     try {
       onWritten(await write(path, reviewed, data, settings));
     } catch (error) {
@@ -115,7 +121,7 @@ export function ReviewDialog({ path, znode, proposal, format, draftText, onWritt
     }
   };
   const verb = verbOf(proposal, reviewed, isOverwrite);
-  const target = proposal.source === 'history' ? ` to version ${proposal.version}` : '';
+  const target = proposal.source === 'history' ? ` to version ${proposal.stat?.version}` : '';
   return (
     <ConfirmDialog
       title={`${verb} ${escapeControls(path)}${target}`}
@@ -128,7 +134,9 @@ export function ReviewDialog({ path, znode, proposal, format, draftText, onWritt
       onClose={onClose}
     >
       <Summary reviewed={reviewed} data={data} />
-      {reviewed === undefined && <Creation missing={missing} isRestore={proposal.source === 'history'} />}
+      {reviewed === undefined && (
+        <Creation missing={missing} restored={proposal.source === 'history' ? proposal.stat : undefined} />
+      )}
       {isStored && <p class="notice">The znode already has this value.</p>}
       {isOutdated && <Outdated isDeleted={znode === undefined} onUpdate={() => setReviewed(znode)} />}
       {isOverwrite && !isOutdated && (
@@ -160,10 +168,10 @@ function Summary({ reviewed, data }: { readonly reviewed: Znode | undefined; rea
 
 function Creation({
   missing,
-  isRestore,
+  restored,
 }: {
   readonly missing: Polled<readonly string[]>;
-  readonly isRestore: boolean;
+  readonly restored: Stat | undefined;
 }) {
   const { value: parents = [], error } = missing;
   return (
@@ -181,7 +189,10 @@ function Creation({
           </ul>
         </div>
       )}
-      {isRestore && <p class="quiet">Only the value is restored: the znode will have no quota and no ACL.</p>}
+      {restored && <p class="quiet">Only the value is restored: the znode will have no quota and no ACL.</p>}
+      {restored && restored.ephemeralOwner !== 0n && (
+        <p class="notice">This znode was ephemeral. The restored one is not, so no session's end will delete it.</p>
+      )}
     </>
   );
 }

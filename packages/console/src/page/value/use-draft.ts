@@ -1,7 +1,7 @@
 import { useMemo, useState } from 'preact/hooks';
 import type { Draft } from './draft-store.js';
 import { draftOf, setDraft } from './drafts.js';
-import { decodeText, detectFormat, type Format } from './value-text.js';
+import { decodeText, detectFormat, detectNewFormat, type Format } from './value-text.js';
 import type { Znode } from './conditional-writes.js';
 
 export interface Editing {
@@ -21,12 +21,10 @@ export function useDraft(path: string, znode: Znode | undefined): Editing {
   const stored = useMemo(() => decodeText(znode?.data ?? null), [znode?.data]);
   const text = draft?.text ?? stored;
   // The format does not change while the user types, unless there was no text before.
-  const sample = stored || text;
-  const detected = useMemo(() => detectFormat(path, sample), [sample]);
+  const detected = useMemo(() => (stored ? detectFormat(path, stored) : detectNewFormat(path, text)), [stored || text]);
   const edit = (next: string): void => {
-    const current = draftOf(path);
-    const baseMzxid = current === undefined ? znode?.stat.mzxid : current.baseMzxid;
-    setDraft(path, znode !== undefined && next === stored ? undefined : { text: next, baseMzxid });
+    const current = draftOf(path) ?? { baseMzxid: znode?.stat.mzxid };
+    setDraft(path, znode !== undefined && next === stored ? undefined : { ...current, text: next });
     setDiscarded(undefined);
   };
   const toggleDiscard = (): void => {

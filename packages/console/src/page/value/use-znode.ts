@@ -26,6 +26,12 @@ async function readZnode(
   }
 }
 
+/** The zxid of the last deletion, which also reveals a znode that existed only between polls. */
+async function readDeletedAt(from: Client, path: string, signal: AbortSignal): Promise<bigint | undefined> {
+  const [last] = (await from.history(path, { ...LOCAL, signal, limit: 1 })).versions;
+  return last?.stat === undefined ? last?.zxid : undefined;
+}
+
 /**
  * Polls the stat of a znode, and reads its data only when that has changed.
  *
@@ -35,23 +41,25 @@ async function readZnode(
 export function useZnode(
   path: string,
   writes: number,
-): Polled<{ readonly znode: Znode | undefined; readonly writes: number }> {
+): Polled<{ readonly znode: Znode | undefined; readonly deletedAt: bigint | undefined; readonly writes: number }> {
   const known = useRef<Znode>(undefined);
   return usePolled(
     async (from, signal) => {
-      known.current = await readZnode(from, path, known.current, signal);
-      return { znode: known.current, writes };
+      const znode = (known.current = await readZnode(from, path, known.current, signal));
+      // The history reports its own errors.
+      const deletedAt = znode ? undefined : await readDeletedAt(from, path, signal).catch(() => undefined);
+      return { znode, deletedAt, writes };
     },
     POLL_MS,
     [path, writes],
   );
 }
 
-/** The latest versions of a znode. They are read again when `mzxid` or `limit` changes. */
-export function useHistory(path: string, mzxid: bigint | undefined, limit: number): Polled<ZnodeHistory> {
+/** The latest versions of a znode. They are read again when `lastZxid` or `limit` changes. */
+export function useHistory(path: string, lastZxid: bigint | undefined, limit: number): Polled<ZnodeHistory> {
   // Restarting the poll at each change would abort every read of a znode that changes often.
   const wanted = useRef('');
-  wanted.current = `${mzxid}`;
+  wanted.current = `${lastZxid}`;
   const last = useRef<{ key: string; atMs: number; history: ZnodeHistory }>(undefined);
   return usePolled(
     async (from, signal) => {

@@ -11,7 +11,7 @@ import { HexView, TextEditor } from './lazy-views.js';
 import { MissingZnode } from './missing-znode.js';
 import type { Proposal } from './review-dialog.js';
 import { useDraft, type Editing } from './use-draft.js';
-import { decodeText, detectFormat, encodeText, jsonProblem, type Format } from './value-text.js';
+import { decodeText, detectNewFormat, encodeText, jsonProblem, type Format } from './value-text.js';
 import type { Znode } from './conditional-writes.js';
 
 type View = Format | 'Children';
@@ -19,6 +19,7 @@ type View = Format | 'Children';
 export interface ValuePanelProps {
   readonly path: string;
   readonly znode: Znode | undefined;
+  readonly deletedAt: bigint | undefined;
   /** The page has written the znode, and has not read it since. */
   readonly isSaving: boolean;
   readonly valueBytesMax: number;
@@ -55,7 +56,7 @@ function useProblem(valueBytesMax: number) {
 }
 
 /** The current value or the draft, with the controls to edit it. */
-export function ValuePanel({ path, znode, isSaving, valueBytesMax, onReview }: ValuePanelProps) {
+export function ValuePanel({ path, znode, deletedAt, isSaving, valueBytesMax, onReview }: ValuePanelProps) {
   const editing = useDraft(path, znode);
   const { draft, text, detected, edit } = editing;
   const [chosen, choose] = useState<View>();
@@ -81,7 +82,9 @@ export function ValuePanel({ path, znode, isSaving, valueBytesMax, onReview }: V
     onReview({ source: 'draft', data, baseMzxid: current.baseMzxid }, view === 'Children' ? detected : view);
   };
   const upload = (data: Uint8Array): void => {
-    onReview({ source: 'file', data }, detectFormat(path, decodeText(data)));
+    const own = detectNewFormat(path, decodeText(data));
+    // A file gets the same syntax check as a text that is typed over the value.
+    onReview({ source: 'file', data }, own !== 'Bytes' && (view === 'JSON' || view === 'YAML') ? view : own);
   };
   const isEditable = canEdit && !isMissing && (isTextView || draft !== undefined);
   return (
@@ -104,7 +107,7 @@ export function ValuePanel({ path, znode, isSaving, valueBytesMax, onReview }: V
       <Notices problem={problem} draft={isSaving ? undefined : draft} znode={znode} />
       {canEdit && text === undefined && <NotText />}
       {isMissing ? (
-        <MissingZnode path={path} />
+        <MissingZnode path={path} deletedAt={deletedAt} />
       ) : view === 'Children' ? (
         <ChildrenTable path={path} total={znode!.stat.numChildren} />
       ) : view === 'Bytes' ? (

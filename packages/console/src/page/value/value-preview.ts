@@ -29,7 +29,7 @@ export function previewValue(data: Uint8Array | null, start = 0): string {
   return `${excerpt(data.subarray(start, end))}${end < data.length ? '…' : ''}`;
 }
 
-/** The index of the first difference, or of the word or number that contains it; 0 if there is none. */
+/** The index of the first difference, or of the word that contains it; 0 if there is none. */
 function differenceStart(before: Uint8Array, after: Uint8Array): number {
   let common = 0;
   while (common < before.length && before[common] === after[common]) common++;

@@ -5,6 +5,7 @@ import { indentJson } from './indent-json.js';
 import {
   decodeText,
   detectFormat,
+  detectNewFormat,
   encodeText,
   equalData,
   fromDocument,
@@ -59,6 +60,11 @@ describe('the text of a value', () => {
     ['/a.json', undefined, 'Bytes'],
   ])('of %s with %j is shown as %s', (path, text, format) => {
     expect(detectFormat(path, text)).toBe(format);
+  });
+
+  it('counts as JSON if it is new and starts like JSON', () => {
+    for (const text of ['{"a": 1,}', '{a: 1}', '[1, 2,]', '[{']) expect(detectNewFormat('/a', text)).toBe('JSON');
+    for (const text of ['[section]', '{{ name }}', '[2027-01-01] up']) expect(detectNewFormat('/a', text)).toBe('Text');
   });
 });
 

@@ -70,3 +70,9 @@ export function detectFormat(path: string, text: string | undefined): Format {
   const startsLikeYaml = /^(?:#.*\r?\n)*(?:---\r?\n|[\w-]+:(?: .*)?\r?\n[\s\w#-])/.test(text.slice(0, 4_096));
   return /\.ya?ml$/.test(path) || startsLikeYaml ? 'YAML' : 'Text';
 }
+
+/** Like {@link detectFormat}, for a text that is not stored yet: broken JSON counts as JSON. */
+export function detectNewFormat(path: string, text: string | undefined): Format {
+  const format = detectFormat(path, text);
+  return format === 'Text' && /^\s*(?:\{\s*(?:["']|\w+:)|\[\s*(?:["{]|\d+,))/.test(text!) ? 'JSON' : format;
+}

@@ -44,7 +44,7 @@ export function VersionPanel({ path, znode, version, onRevert, onClose }: Versio
         )}
       </div>
       {znode !== undefined ? (
-        <DiffView before={version.data} after={znode.data} format={format} />
+        <DiffView key={version.zxid} before={version.data} after={znode.data} format={format} />
       ) : format === 'Bytes' ? (
         <HexView data={version.data} />
       ) : (
