@@ -228,3 +228,11 @@ it('a take that is aborted while its pipelined claim is in flight returns the it
   await putAll(admin, 'ab');
   expect([await aborted, texts]).toEqual([stop.signal.reason, ['b']]);
 });
+
+it('consumers without a stream take turns without listing each other', async ({ admin, client }) => {
+  const sessions = await Promise.all([1, 2, 3].map(() => client({ stream: false }).session()));
+  const texts = await lineUp(...sessions);
+  const reads = vi.spyOn(sessions[2]!, 'multiRead');
+  await putAll(admin, 'abc');
+  expect([texts, reads.mock.calls.length]).toEqual([['a', 'b', 'c'], 1]);
+});

@@ -285,15 +285,17 @@ export class Queue {
     lacksClaims: boolean,
     previous?: { readonly entry: string; readonly claim: string },
   ): Promise<FailedClaim | undefined> {
-    const { path, czxid } = taker.entry;
+    const { path, czxid, countBefore } = taker.entry;
     const item = `${this.path}/items/${name}`;
     const claims = `${this.path}/claims`;
     const claim = `${claims}/${name}`;
     const claiming = this.#session.transaction().when(path, { czxid }).get(item);
     if (lacksClaims) claiming.create(claims, null, { ...IMPLICIT_CONTAINER, ifAbsent: true });
     if (previous !== undefined) claiming.checkAbsent(previous.entry).check(previous.claim);
-    claiming.create(claim, null, { mode: 'ephemeral' }).delete(path);
-    const result = await claiming.otherwise().run(RECIPE_CALL_OPTIONS);
+    claiming.create(claim, null, { mode: 'ephemeral' });
+    // The mark of a first entry, as `Contender` sets it, saves a successor that watches it a read.
+    if (previous === undefined && countBefore > 0) claiming.set(path, null);
+    const result = await claiming.delete(path).otherwise().run(RECIPE_CALL_OPTIONS);
     if (result.branch === 'else') return void taker.result.resolve(undefined);
     const [got] = result.results;
     // If the parent was refused, as by a quota, this throws the reason.
