@@ -10,6 +10,7 @@ import {
   type JsonValue,
 } from '@bufbuild/protobuf';
 import { createClient } from '@connectrpc/connect';
+import { createConnectTransport, createGrpcWebTransport, Http2SessionManager } from '@connectrpc/connect-node';
 import { trailerParse } from '@connectrpc/connect/protocol-grpc-web';
 import {
   ClusterService,
@@ -23,6 +24,7 @@ import { FrameCutter } from '@zkl/wire';
 import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { Owners } from '../../../packages/server/src/coordination/client-limits/per-owner-accounting.js';
+import { watchOf } from '../../auth/support.js';
 import { Cleanup } from '../../support/cleanup.js';
 import { startServer } from '../../support/cluster.js';
 import { until } from '../../support/until.js';
@@ -375,4 +377,18 @@ it.each([
     return body.byteLength > data.byteLength;
   };
   expect(await Promise.all(Array.from({ length: 40 }, read))).not.toContain(false);
+});
+
+it.each([
+  ['Connect', createConnectTransport],
+  ['gRPC-Web', createGrpcWebTransport],
+])('a watch over %s and HTTP/2 stays open, and delivers events', async (name, createTransport) => {
+  const sessionManager = new Http2SessionManager(engineUrl);
+  cleanup.add(() => sessionManager.abort());
+  const transport = createTransport({ baseUrl: engineUrl, httpVersion: '2', sessionManager });
+  const watched = `/watched-${name}`;
+  const { paths } = await watchOf(transport, watched);
+  await createClient(ZnodeService, transport).create({ path: watched });
+  await until('the event', () => paths.length > 0);
+  expect(paths).toEqual([watched]);
 });

@@ -107,7 +107,8 @@ async function serve(
   const { partialRequests, readMaxBytes } = gate.options;
   universal.body = limitedBody(universal.body as Chunks, partialRequests, streams, stream && uploadsOf(stream));
   const toText = fromGrpcWebText(universal);
-  if (universal.method === 'GET' && isUnary && handler.allowedMethods.includes('GET')) moveQueryToBody(universal);
+  const isUnaryRead = isUnary && handler.allowedMethods.includes('GET');
+  if (universal.method === 'GET' && isUnaryRead) moveQueryToBody(universal);
   checkBody(universal, {
     schema: method.input,
     bytesMax: requestBytesMax(requestPath, readMaxBytes),
@@ -123,7 +124,7 @@ async function serve(
     answer.header?.set('content-length', String(json.body.length));
     return { ...answer, body: createAsyncIterable([json.body]) };
   };
-  const answer = await (stream !== undefined && handler.allowedMethods.includes('GET')
+  const answer = await (stream !== undefined && isUnaryRead
     ? withinWindow(stream, handler, holding, universal.body as Chunks, respond)
     : respond(universal.body as Chunks));
   if (answer === undefined) return;
