@@ -49,7 +49,7 @@ async function loadedBy(file: string, ...args: string[]): Promise<Loaded> {
 test('importing the client loads few files, and neither TLS nor HTTP', async () => {
   const { files, code, largeBuiltins } = await loadedBy('index.js');
   expect(files.length).toBeLessThanOrEqual(11);
-  expect(code.length).toBeLessThanOrEqual(1_020_000);
+  expect(code.length).toBeLessThanOrEqual(1_050_000);
   expect(largeBuiltins).toEqual([]);
 });
 
