@@ -119,7 +119,7 @@ const schemas = {
 };
 
 for (const [kind, schema] of Object.entries(schemas))
-  it(`nobody sees what another has changed in a view with ${kind}`, async ({ admin, logged }) => {
+  it(`neither another listener nor the next list sees a listener's edits with ${kind}`, async ({ admin, logged }) => {
     const view = await new ServiceDirectory<z.infer<typeof Mail>>(admin, '/services', schema).follow('api');
     const seen: string[] = [];
     const edit = (all: ReturnType<typeof view.instances>): void => {
@@ -129,12 +129,25 @@ for (const [kind, schema] of Object.entries(schemas))
     view.onChange(edit);
     view.onChange(edit);
     for (const id of 'ba') await admin.put(`/services/api/${id}`, '{"hosts":[{"url":"/"}]}').then(settle);
-    edit(view.instances());
-    edit([view.pickNext()!]);
-    edit(view.instances());
-    expect(seen).toEqual(['b/', 'b/', 'a/,b/', 'a/,b/', 'a/,b/', 'b/', 'a/,b/']);
+    expect(seen).toEqual(['b/', 'b/', 'a/,b/', 'a/,b/']);
+    expect(view.instances().map(({ value }) => value.hosts[0]!.url)).toEqual(['//v1', '//v1']);
     expect(logged('callback_failed')).toBe(0);
   });
+
+it('a view of a service returns the same objects until it changes', async ({ admin }) => {
+  const validate = vi.fn((url: string) => new URL(url));
+  const view = await new ServiceDirectory(admin, '/services', z.string().transform(validate)).follow('api');
+  const onChange = vi.fn();
+  view.onChange(onChange);
+  for (const id of 'ab') await admin.put(`/services/api/${id}`, `"http://${id}"`).then(settle);
+  validate.mockClear();
+  const all = view.instances();
+  expect(view.instances()).toBe(all);
+  expect(onChange.mock.lastCall![0]).toBe(all);
+  expect([view.pickNext(), view.pickNext()].map((picked) => all.indexOf(picked!))).toEqual([1, 0]);
+  expect(all).toContain(view.pickRandom());
+  expect(validate).not.toHaveBeenCalled();
+});
 
 it('nobody sees what another has changed in a view of a group', async ({ admin }) => {
   const [session, group] = [await admin.session(), new Group(admin, '/group')];
@@ -161,7 +174,7 @@ it('a burst costs a view only the changed values, and few calls of a listener', 
   await settle();
   expect([validate.mock.calls.length, view.instances().length]).toEqual([200, 100]);
   expect(onChange).toHaveBeenLastCalledWith(view.instances());
-  expect(onChange.mock.calls.length).toBeLessThan(40);
+  expect(onChange.mock.calls.length).toBeLessThan(10);
 });
 
 it('views list what the cluster has, after any changes', async ({ admin }) => {

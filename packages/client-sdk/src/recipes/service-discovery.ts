@@ -12,6 +12,9 @@ import { checkArguments } from '../base/options/call-arguments.js';
 import { draftJson } from '../client/typed-znode/json-draft.js';
 import { requirePath } from '../base/options/path.js';
 
+/** A mirror reports its buffered changes fewer than this many microtasks apart. */
+const CHANGE_TICKS = 8;
+
 /** An instance of a service. */
 export interface Instance<T> {
   readonly id: string;
@@ -19,8 +22,8 @@ export interface Instance<T> {
 }
 
 /**
- * A view of a service's instances that is kept up to date. Each caller and listener gets copies of
- * its own. They share only objects of a class that an asynchronous schema has returned.
+ * A view of a service's instances that is kept up to date. Its methods return the same objects
+ * until the next change, which replaces all of them.
  */
 export interface ServiceView<T> extends AsyncDisposable {
   /**
@@ -34,7 +37,11 @@ export interface ServiceView<T> extends AsyncDisposable {
   pickRandom(): Instance<T> | undefined;
   /** Returns the next instance in round-robin order, or undefined if there is none. */
   pickNext(): Instance<T> | undefined;
-  /** Calls `callback` when the instances change. Returns a function that unsubscribes. */
+  /**
+   * Calls `callback` when the instances change. Returns a function that unsubscribes. The first
+   * listener receives the list of `instances()`, and each further one a copy of its own. Copies
+   * share only objects of a class that an asynchronous schema has returned.
+   */
   onChange(callback: (instances: readonly Instance<T>[]) => void): () => void;
   close(): Promise<void>;
 }
@@ -93,35 +100,39 @@ export class ServiceDirectory<T> {
     const path = `${this.path}/${service}`;
     const mirror = await openMirrorWithRetry(calls, path);
     const list: { readonly name: string; readonly copy: () => T }[] = [];
+    const copyAll = (): readonly Instance<T>[] => list.map(({ name, copy }) => ({ id: name, value: copy() }));
+    let current: readonly Instance<T>[] | undefined;
+    const instances = (): readonly Instance<T>[] => (current ??= copyAll());
     let next = 0;
-    const listeners = new Listeners<[]>(diagnosticsOf(calls), 'onChange', path);
-    const apply = async (children: ReturnType<typeof childrenAmong>): Promise<void> => {
+    const listeners = new Listeners<[() => readonly Instance<T>[]]>(diagnosticsOf(calls), 'onChange', path);
+    const apply = async (paths?: readonly string[]): Promise<void> => {
+      const children = childrenAmong(mirror, paths);
       const copiers = await Promise.all(children.map(async ([, node]) => node && this.#decode(node.path, node.data)));
       children.forEach(([name], at) => putSorted(list, name, copiers[at] && { name, copy: copiers[at] }));
+      current = undefined;
+      let calledCount = 0;
+      listeners.emit(() => (calledCount++ === 0 ? instances() : copyAll()));
     };
-    const changes: ReturnType<typeof childrenAmong>[] = [];
-    // Listeners are called once for all waiting changes, because each call copies the whole list.
+    let applying = apply();
+    const changes: (readonly string[])[] = [];
+    // A burst is applied as a whole, because each call of a listener copies the list.
     const applyChanges = async (): Promise<void> => {
-      for (const children of changes.splice(0)) await apply(children);
-      listeners.emit();
+      for (let ticks = CHANGE_TICKS; ticks < changes.length * CHANGE_TICKS; ticks++) await Promise.resolve();
+      await apply([...new Set(changes.splice(0).flat())]);
     };
-    let applying = apply(childrenAmong(mirror));
     mirror.onChange(({ paths }) => {
-      if (changes.push(childrenAmong(mirror, paths)) === 1) applying = applying.then(applyChanges);
+      if (changes.push(paths) === 1) applying = applying.then(applyChanges);
     });
     await applying;
-    const instanceAt = (at: number): Instance<T> | undefined =>
-      list[at] && { id: list[at].name, value: list[at].copy() };
-    const instances = (): readonly Instance<T>[] => list.map((_, at) => instanceAt(at)!);
     const close = () => mirror.close();
     return {
       instances,
       get isCurrent() {
         return mirror.isCurrent;
       },
-      pickRandom: () => instanceAt(Math.floor(Math.random() * list.length)),
-      pickNext: () => instanceAt((next = (next + 1) % Math.max(1, list.length))),
-      onChange: (callback) => listeners.add(() => callback(instances())),
+      pickRandom: () => instances()[Math.floor(Math.random() * instances().length)],
+      pickNext: () => instances()[(next = (next + 1) % Math.max(1, instances().length))],
+      onChange: (callback) => listeners.add((take) => callback(take())),
       close,
       [Symbol.asyncDispose]: close,
     };
