@@ -1,5 +1,5 @@
 import { Barrier, DoubleBarrier, Group, withLock, type Client, type Session, type ZklError } from '@zkl/client-sdk';
-import { expect, vi } from 'vitest';
+import { describe, expect, vi } from 'vitest';
 import { isPending, overflowHistory, refusal, settle, SHORT_HISTORY, sleep, timedTests } from './timed-test.js';
 
 const it = timedTests(SHORT_HISTORY);
@@ -440,4 +440,46 @@ it('an admission that overtakes the end of a round keeps it open', async ({ admi
     await admin.set('/round/open', 'admits');
   });
   expect(await isPending(only.leave({ timeoutMs: 1_000 }))).toBe(true);
+});
+
+it('the barrier opens although its newest participant gives up without a count', async ({ admin, sessions }) => {
+  const [first, second, other] = [await participant(admin), await participant(admin), await admin.session()];
+  const entering = first.enter({ timeoutMs: 1_000 });
+  await settle();
+  afterNextRead(sessions[0]!, () => sleep(10));
+  const read = sessions[1]!.multiRead.bind(sessions[1]);
+  vi.spyOn(sessions[1]!, 'multiRead').mockImplementationOnce(async (...given) => {
+    await addEntry(other, 'admits');
+    void sleep(50).then(() => other.close());
+    return read(...given);
+  });
+  await Promise.all([entering, second.enter({ timeoutMs: 1_000 })]);
+});
+
+describe('if the server refuses watches', () => {
+  const it = timedTests({ limits: { watchesPerStreamMax: 1 } });
+  async function withoutWatches(client: Client, size: number): Promise<DoubleBarrier> {
+    const session = await client.session();
+    await session.watch('/other').ready();
+    return new DoubleBarrier(session, '/round', size);
+  }
+
+  it('participants still enter and leave together', async ({ admin }) => {
+    const all = await Promise.all([1, 2, 3].map(() => withoutWatches(admin, 3)));
+    for (const call of ['enter', 'leave', 'enter', 'leave'] as const) {
+      const waiting = all.slice(1).map((each) => each[call]());
+      await sleep(3_000);
+      expect(await isPending(Promise.race(waiting))).toBe(true);
+      await Promise.all([...waiting, all[0]![call]()]);
+    }
+  });
+
+  it('a replacement is still admitted', async ({ admin, sessions }) => {
+    const pair = [await withoutWatches(admin, 2), await withoutWatches(admin, 2)];
+    await Promise.all(pair.map((each) => each.enter()));
+    await sessions[0]!.close();
+    const replacement = await withoutWatches(admin, 2);
+    await replacement.enter({ timeoutMs: 10_000 });
+    await expect(pair[1]!.leave({ timeoutMs: 3_000 })).rejects.toMatchObject({ name: 'TimeoutError' });
+  });
 });

@@ -1,6 +1,5 @@
 import type { Session } from '../client/api/session.js';
 import { joinSignals } from '../base/signals/join-signals.js';
-import type { Watch } from '../base/api/watch.js';
 import { Contender } from './lock-queue/contender.js';
 import type { AcquireOptions } from './internal/ownership/holding.js';
 import { RECIPE_CALL_OPTIONS } from './internal/ownership/own-znode.js';
@@ -24,7 +23,7 @@ interface Round {
   /** The czxid of the `open` znode, whose creation started the round. */
   readonly czxid: bigint;
   /** Admits the participants that restart during the round. */
-  readonly admitting: Watch;
+  readonly admitting: AbortController;
 }
 
 /**
@@ -79,7 +78,7 @@ export class DoubleBarrier {
         own = await join();
       }
       await takeOver(this.#session, this.path, { signal });
-      this.#round?.admitting.close();
+      this.#round?.admitting.abort();
       this.#round = { own, czxid: open.czxid, admitting: admitLatecomers(call, open) };
     } catch (error) {
       own.abandon();
@@ -101,10 +100,10 @@ export class DoubleBarrier {
       await untilAborted(leaving, either.signal);
       for (let state = await readState(call); state.open?.czxid === round.czxid; state = await readState(call)) {
         // Once all have left, an arrival replaces nobody.
-        if (!state.members?.numChildren) round.admitting.close();
+        if (!state.members?.numChildren) round.admitting.abort();
         await followRound(call, 'leave', state);
       }
-      round.admitting.close();
+      round.admitting.abort();
       await takeOver(this.#session, this.path, { signal });
       if (this.#round === round) this.#round = undefined;
     } catch (error) {

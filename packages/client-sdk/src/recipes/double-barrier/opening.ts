@@ -36,10 +36,10 @@ export async function helpOpen(call: BarrierCall, size: number, own: OwnZnode, s
   confirming.when(own.path, { mzxid: ['<', members!.pzxid] }).set(own.path, MARK);
   const found = (await confirming.exists(newest).otherwise().exists(newest).commit(options)).results.at(-1);
   // If that owner is gone, or runs 0.14 and so counts only once, all participants count. In case it
-  // has crashed, its predecessors begin to count one after another.
+  // crashes or gives up, its predecessors begin to count one after another.
   if (newest !== own.path && found?.kind === 'existed' && found.stat?.dataLength) {
     const patienceMs = (next - 1 - parseEntryName(own.path)!.number) * (100 + size);
-    if (await untilChange(call, zxid, [openOrCall, arrival, [newest, { types: ['deleted'] }]], patienceMs)) return;
+    if (await untilChange(call, zxid, [openOrCall, arrival], patienceMs)) return;
   }
 
   const entries = await listEntries(call);

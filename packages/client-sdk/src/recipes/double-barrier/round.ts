@@ -7,32 +7,35 @@
  * live participant can tell which: it answers a call by setting `open`, which admits all entries.
  */
 import type { Stat } from '../../base/api/results.js';
-import type { Watch, WatchEvent } from '../../base/api/watch.js';
-import { IGNORED_BY_HANDOVERS } from '../../base/call-markers/ignored-by-handovers.js';
+import type { WatchEvent } from '../../base/api/watch.js';
 import { joinSignals } from '../../base/signals/join-signals.js';
+import { outsideTasks } from '../../engine/work/async-task-context.js';
 import { RECIPE_CALL_OPTIONS } from '../internal/ownership/own-znode.js';
 import { Contender } from '../lock-queue/contender.js';
 import { listEntries, readState, untilChange, type BarrierCall, type State } from './state.js';
 import { CALL, MARK, MEMBERS, OPEN, WAITING } from './znode-layout.js';
 
-/** Admits those who join the round, until the result is closed. */
-export function admitLatecomers({ session, path }: BarrierCall, { czxid, mzxid, dataLength }: Stat): Watch {
-  const options = { ...IGNORED_BY_HANDOVERS, types: ['created'], from: mzxid } as const;
-  const watch = session.watch(path + CALL, options);
-  const admit = async ({ zxid }: WatchEvent): Promise<void> => {
-    const open = path + OPEN;
-    const admitting = session
-      .transaction()
-      .when(open, { czxid })
-      .when(open, { mzxid: ['<', zxid] });
-    await admitting
-      .set(open, dataLength > 0 ? MARK : null)
-      .otherwise()
-      .commit(RECIPE_CALL_OPTIONS);
+/** Admits those who join the round, until the result is aborted or the session ends. */
+export function admitLatecomers({ session, path }: BarrierCall, { czxid, mzxid }: Stat): AbortController {
+  const done = new AbortController();
+  const call = { session, path, signal: joinSignals([session.signal, done.signal]).signal };
+  const admit = async (): Promise<void> => {
+    for (let from = mzxid; ;) {
+      await untilChange(call, from, [[path + CALL, { types: ['created'] }]]);
+      const { open, members, zxid } = await readState(call);
+      if (open?.czxid !== czxid) return;
+      from = zxid;
+      if (members === undefined || members.pzxid < open.mzxid) continue;
+      const unchanged = session.transaction().when(path + OPEN, { mzxid: open.mzxid });
+      const step = unchanged.set(path + OPEN, open.dataLength > 0 ? MARK : null);
+      await step.otherwise().commit({ ...RECIPE_CALL_OPTIONS, signal: call.signal });
+    }
   };
-  // The watch ends with the session. The other participants admit too.
-  watch.forEach(admit).catch(() => undefined);
-  return watch;
+  // The other participants admit too.
+  void outsideTasks(admit)
+    .catch(() => undefined)
+    .then(() => done.abort());
+  return done;
 }
 
 /**
@@ -47,10 +50,10 @@ export async function followRound(given: BarrierCall, name: 'enter' | 'leave', s
     // The first of the queue may be dead, so a waiter that can act at once does not join it.
     const canAct = name === 'enter' ? state.open!.dataLength === 0 : !state.members?.numChildren;
     const queue = { parentPath: path + WAITING, prefix: 'waiter-', isInternal: true, checksOwnEntry: true };
-    // The queue only saves work, so a quota that refuses the entry must not fail the call.
+    // The queue only saves work, so a refusal of its entry or watch must not fail the call.
     const turn = canAct ? undefined : await Contender.join(session, queue, signal).catch(() => undefined);
     try {
-      await turn?.untilFree(signal);
+      await turn?.untilFree(signal).catch(() => undefined);
       await supervise(call, state.open!.czxid);
     } finally {
       turn?.abandon();

@@ -6,9 +6,12 @@ import { IGNORED_BY_HANDOVERS } from '../../base/call-markers/ignored-by-handove
 import { joinSignals } from '../../base/signals/join-signals.js';
 import type { Session } from '../../client/api/session.js';
 import { RECIPE_CALL_OPTIONS } from '../internal/ownership/own-znode.js';
+import { pause } from '../internal/retry.js';
 import { untilEvent } from '../internal/until-aborted.js';
 import { contenderOf } from '../lock-queue/entries-ahead.js';
 import { MEMBERS, OPEN } from './znode-layout.js';
+
+const POLL_MS = 1_000;
 
 /** A call of `enter` or `leave`. */
 export interface BarrierCall {
@@ -50,7 +53,8 @@ export type Awaited = readonly [path: string, options: WatchOptions, isAwaited?:
 
 /**
  * Waits for one of the awaited changes after the zxid `from`, or until one may have been missed.
- * Resolves with false after the timeout.
+ * Resolves with false after the timeout. If the server refuses a watch, it only pauses, so that the
+ * caller polls.
  */
 export async function untilChange(
   { session, signal }: BarrierCall,
@@ -67,8 +71,10 @@ export async function untilChange(
   try {
     return await Promise.race(waits).then(() => true);
   } catch (error) {
-    if (signal.aborted || !limit.signal.aborted) throw error;
-    return false;
+    if (isZklError(error, 'TOO_MANY_WATCHES')) await pause(limit.signal, POLL_MS);
+    else if (!limit.signal.aborted) throw error;
+    signal.throwIfAborted();
+    return !limit.signal.aborted;
   } finally {
     limit.release();
     for (const watch of watches) watch.close();
