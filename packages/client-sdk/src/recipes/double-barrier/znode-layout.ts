@@ -1,3 +1,4 @@
+import { decodeText } from '../../engine/codec/znode-data.js';
 import { type Layout, NEVER, parentOf } from '../internal/znode-layout.js';
 
 /** These follow the barrier's path: the parent of its participants, and the start of a round. */
@@ -16,4 +17,5 @@ export const MARK = 'admits';
 /** An old `open` would let the participants start alone. */
 export const doubleBarrierLayout: Layout = (path, { container, data }, mark) => {
   if (container === true && !data?.length && path.endsWith(MEMBERS)) mark(parentOf(path) + OPEN, NEVER);
+  if (path.endsWith(OPEN) && decodeText(data ?? null) === MARK) mark(path, NEVER);
 };
