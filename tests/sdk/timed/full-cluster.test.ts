@@ -1,6 +1,6 @@
-import { runOnce, type Client } from '@zkl/client-sdk';
+import { enqueue, Queue, runOnce, type Client } from '@zkl/client-sdk';
 import { expect, vi } from 'vitest';
-import { timedTests } from './timed-test.js';
+import { settle, timedTests } from './timed-test.js';
 
 const it = timedTests({ limits: { dataBytesMax: 1 << 20 } });
 const KEEP = { keepMs: 60_000 };
@@ -9,6 +9,18 @@ async function fill(client: Client): Promise<void> {
   for (const bytes of [100_000, 10_000, 1_000, 0])
     while (await client.create('/filler-', new Uint8Array(bytes), { sequential: true }).catch(() => false));
 }
+
+it('the consumers of large items leave the free space to producers', async ({ admin }) => {
+  const [session, item] = [await admin.session(), new Uint8Array(100_000)];
+  for (let count = 0; count < 7; count++) await enqueue(admin, '/queue', item);
+  const [queue, reads] = [new Queue(session, '/queue'), vi.spyOn(session, 'multiRead')];
+  await Promise.all(Array.from({ length: 7 }, () => queue.take()));
+  // Each claim has a listing of its own, so the cluster never keeps two of their replies.
+  expect(reads.mock.calls.filter(([[first]]) => 'children' in first!)).toHaveLength(7);
+  await settle();
+  await admin.create('/rest', new Uint8Array(300_000));
+  for (const path of ['/rest', '/queue']) await admin.deleteRecursive(path);
+});
 
 it('runOnce records each slot that it runs under a quota on the number of znodes', async ({ admin }) => {
   await admin.create('/run-once');

@@ -14,6 +14,7 @@ import {
   ensureParent,
   releaseZnode,
   RECIPE_CALL_OPTIONS,
+  sendNow,
   withParent,
   type OwnZnode,
 } from './internal/ownership/own-znode.js';
@@ -53,11 +54,21 @@ export interface QueueItem extends Holding {
 const RETRY_MS_MIN = 10;
 const RETRY_MS_MAX = 250;
 const PAGE_SIZE_MAX = 1_000;
+/**
+ * The reply to a claim contains the item, and counts towards the cluster's data until the session's
+ * next write. This limits the items of one pipeline, and a larger reply is followed by a write.
+ */
+const KEPT_BYTES_MAX = 64 * 1_024;
 const TAKERS = { call: 'take', prefix: LOCK_ENTRY_PREFIX, isInternal: true, checksOwnEntry: true };
+
+interface FreeItem {
+  readonly name: string;
+  readonly bytes: number;
+}
 
 /** The unclaimed items of one page, oldest first. */
 interface FreeItems {
-  readonly free: readonly string[];
+  readonly free: readonly FreeItem[];
   readonly lacksClaims: boolean;
   readonly zxid: bigint;
   /** The name after which the next page starts, if there is one. */
@@ -211,7 +222,7 @@ export class Queue {
         this.#look(startAfter));
       // An item of the first page can be released while the later pages are read.
       firstZxid ??= zxid;
-      for (const [at, name] of free.entries()) {
+      for (const [at, { name }] of free.entries()) {
         signal.throwIfAborted();
         const claiming = this.#claim(taker, name, lacksClaims);
         this.#claimForFollowers(taker, free, at);
@@ -227,10 +238,14 @@ export class Queue {
   }
 
   /** Pipelines claims of the items after `free[firstAt]`, for the takers that follow `first`. */
-  #claimForFollowers(first: Taker, free: readonly string[], firstAt: number): void {
+  #claimForFollowers(first: Taker, free: readonly FreeItem[], firstAt: number): void {
+    let total = free[firstAt]!.bytes;
     for (let at = firstAt + 1, taker = first; at < free.length; at++) {
-      const previous = { entry: taker.entry.path, claim: `${this.path}/claims/${free[at - 1]}` };
-      const follower = taker.serveFollower(async (next) => !(await this.#claim(next, free[at]!, false, previous)));
+      const { name, bytes } = free[at]!;
+      total += bytes;
+      if (total > KEPT_BYTES_MAX) return;
+      const previous = { entry: taker.entry.path, claim: `${this.path}/claims/${free[at - 1]!.name}` };
+      const follower = taker.serveFollower(async (next) => !(await this.#claim(next, name, false, previous)));
       if (follower === undefined) return;
       taker = follower;
     }
@@ -253,7 +268,7 @@ export class Queue {
   async #look(startAfter: string | undefined): Promise<FreeItems> {
     const pageSize = Math.min(this.#claims + QUEUE_PAGE_SIZE, PAGE_SIZE_MAX);
     const reads = [
-      { children: `${this.path}/items`, startAfter, pageSize },
+      { children: `${this.path}/items`, startAfter, pageSize, withStat: true },
       { children: `${this.path}/claims`, startAfter, pageSize },
     ] as const;
     const { answers, zxid } = await this.#session.multiRead(reads, RECIPE_CALL_OPTIONS);
@@ -265,11 +280,12 @@ export class Queue {
     this.#claims = pages[1]?.stat.numChildren ?? 0;
     // The two listings can be compared only as far as both are complete.
     const [next] = pages.flatMap((page) => (page?.more === true ? page.children.at(-1)!.name : [])).sort();
-    const [items = [], claims] = pages.map((page) => page?.children.map(({ name }) => name));
-    const claimed = new Set(claims);
-    const free = queueOf(items)
-      .map(({ name }) => name)
-      .filter((name) => !claimed.has(name) && (next === undefined || name <= next));
+    const [items, claims] = pages;
+    const sizes = new Map(items?.children.map(({ name, stat }) => [name, stat!.dataLength]));
+    for (const { name } of claims?.children ?? []) sizes.delete(name);
+    const free = queueOf([...sizes.keys()])
+      .filter(({ name }) => next === undefined || name <= next)
+      .map(({ name }) => ({ name, bytes: sizes.get(name)! }));
     return { free, lacksClaims: claims === undefined, zxid, next };
   }
 
@@ -303,6 +319,7 @@ export class Queue {
       await ensureParent(this.#session, claims);
     if (result.committed && got?.kind === 'got') {
       this.#claims += 1;
+      if (got.stat.dataLength > KEPT_BYTES_MAX) sendNow(this.#session, releaseZnode(this.#session, taker.entry));
       return void taker.result.resolve({ path: claim, czxid: result.zxid, item, data: got.data });
     }
     const code = result.results.find((step) => step.kind === 'failed')?.code ?? 'PROTOCOL';
