@@ -1,4 +1,6 @@
+import { once } from 'node:events';
 import { connect, type ClientHttp2Session, type IncomingHttpHeaders } from 'node:http2';
+import { buffer } from 'node:stream/consumers';
 import { brotliCompressSync, deflateSync, gzipSync } from 'node:zlib';
 import {
   create,
@@ -391,4 +393,42 @@ it.each([
   await createClient(ZnodeService, transport).create({ path: watched });
   await until('the event', () => paths.length > 0);
   expect(paths).toEqual([watched]);
+});
+
+it('a client may await the headers of all its large reads before it reads a body', async () => {
+  await using stack = new Cleanup();
+  const { baseUrl } = await startServer(stack, { timing: { requestTimeoutMs: 120_000 } });
+  const data = Buffer.alloc(1_000_000);
+  await createClient(ZnodeService, connectTo(stack, baseUrl)).create({ path: '/large', data });
+  const session = connect(baseUrl);
+  stack.add(() => session.destroy());
+  const headers = { ':method': 'POST', ':path': '/zkl.v1.ZnodeService/Get', 'content-type': 'application/json' };
+  const streams = Array.from({ length: 10 }, () => session.request(headers).end('{"path":"/large"}'));
+  await Promise.all(streams.map((stream) => once(stream, 'response')));
+  for (const stream of streams) expect((await buffer(stream)).byteLength).toBeGreaterThan(data.byteLength);
+});
+
+it.each([false, true])('a stalled stream is freed by a reset with NO_ERROR (request complete: %s)', async (ends) => {
+  await using stack = new Cleanup();
+  const { baseUrl } = await startServer(stack);
+  const chargedBytes = async (): Promise<number> => {
+    const text = await (await fetch(`${baseUrl}/metrics`)).text();
+    return Number(/^zkl_owner_memory_bytes\{[^}]*\} (\d+)$/m.exec(text)?.[1]);
+  };
+  const session = connect(baseUrl, { settings: { initialWindowSize: 0 } });
+  stack.add(() => session.destroy());
+  const stream = session.request({
+    ':method': 'POST',
+    ':path': '/grpc.reflection.v1.ServerReflection/ServerReflectionInfo',
+    'content-type': 'application/grpc',
+  });
+  const { input } = grpcReflectionV1.ServerReflection.method.serverReflectionInfo;
+  const messageRequest = { case: 'fileContainingSymbol', value: ZnodeService.typeName } as const;
+  const request = frame(toBinary(input, create(input, { messageRequest })));
+  stream.write(Buffer.concat(Array.from({ length: 100 }, () => request)));
+  await until('the responses to wait', async () => (await chargedBytes()) > 32 * 1024);
+  await new Promise((resolve) => (ends ? stream.end(request, () => resolve(0)) : stream.write(request, resolve)));
+  await new Promise((resolve) => session.ping(resolve));
+  stream.destroy();
+  await until('the call to be freed', async () => (await chargedBytes()) === 0);
 });

@@ -23,7 +23,7 @@ import { refusalOf, type CallAnswer, type RpcCalls } from '../rpc/rpc-call-dispa
 import type { OpenStream, RpcStream } from '../rpc/rpc-stream.js';
 import type { Router } from '../rpc/wrapped-router.js';
 import { GrpcStream } from './grpc-stream.js';
-import { notOneRequest, timedOut, trailersOf } from './trailers.js';
+import { notOneRequest, REPLY_HEADERS, timedOut, trailersOf } from './trailers.js';
 
 /** The part of `BrowserGuard` that applies to gRPC. */
 interface OriginGuard {
@@ -37,7 +37,6 @@ interface Method {
   readonly shutdown: AbortSignal | undefined;
 }
 
-const REPLY_HEADERS: OutgoingHttpHeaders = { ':status': 200, 'content-type': 'application/grpc+proto' };
 /**
  * Response options. `sendDate` is off because gRPC does not need the `date` header that Node.js
  * would add to every response.

@@ -1,4 +1,4 @@
-import type { OutgoingHttpHeaders, ServerHttp2Stream } from 'node:http2';
+import type { ServerHttp2Stream } from 'node:http2';
 import type { ConnectError } from '@connectrpc/connect';
 import type { ConnectionCharges } from '../../coordination/client-limits/connection-usage.js';
 import type { RpcCall } from '../rpc/call-context-values.js';
@@ -6,9 +6,7 @@ import type { EncodedBatch } from '../../coordination/watch/shared-events.js';
 import { batchFrameHead } from '../rpc/watch-event-frames.js';
 import type { RpcStream, RpcStreamEvents } from '../rpc/rpc-stream.js';
 import { MessageReader, type MessageRules } from './grpc-body.js';
-import { timedOut, trailersOf } from './trailers.js';
-
-const HEADERS: OutgoingHttpHeaders = { ':status': 200, 'content-type': 'application/grpc+proto' };
+import { REPLY_HEADERS, timedOut, trailersOf } from './trailers.js';
 
 /** A streaming gRPC call over HTTP/2. */
 export class GrpcStream implements RpcStream {
@@ -33,7 +31,7 @@ export class GrpcStream implements RpcStream {
 
   open(events: RpcStreamEvents): void {
     const stream = this.#stream;
-    stream.respond(HEADERS, { waitForTrailers: true });
+    stream.respond(REPLY_HEADERS, { waitForTrailers: true });
     this.#reader = new MessageReader(stream, this.#rules, {
       onMessage: (message) => events.onMessage(message),
       onEnd: (error) => (error === undefined ? events.onEnd() : this.end(error)),
@@ -42,6 +40,9 @@ export class GrpcStream implements RpcStream {
     const deadline =
       timeoutMs === undefined ? undefined : setTimeout(() => this.end(timedOut()), Math.max(0, timeoutMs));
     stream.on('drain', () => events.onWritable());
+    // After a reset with NO_ERROR, Node.js keeps the stream until its input was read, which never
+    // happens while the handler waits for the client to take its responses.
+    stream.on('aborted', destroySoon);
     stream.once('close', () => {
       this.#ended = true;
       clearTimeout(deadline);
@@ -98,4 +99,9 @@ export class GrpcStream implements RpcStream {
     // Discard whatever the client still sends.
     stream.resume();
   }
+}
+
+/** Deferred, because nghttp2 may be parsing the stream's input. */
+function destroySoon(this: ServerHttp2Stream): void {
+  setImmediate(() => this.destroy());
 }

@@ -4,6 +4,8 @@ import { setTrailerStatus } from '@connectrpc/connect/protocol-grpc';
 import { ErrorDetailSchema } from '@zkl/protocol';
 import { addGrpcDetail } from '../rpc/add-error-details.js';
 
+export const REPLY_HEADERS: OutgoingHttpHeaders = { ':status': 200, 'content-type': 'application/grpc+proto' };
+
 /** Builds the gRPC trailers that carry a call's final status: OK if `error` is undefined. */
 export function trailersOf(error?: ConnectError): OutgoingHttpHeaders {
   const trailers = setTrailerStatus(new Headers(error?.metadata), error && withGrpcStatus(error));

@@ -17,7 +17,7 @@ import type { Permit } from '../../security/auth/permit.js';
 import type { ConnectionCharges } from '../../coordination/client-limits/connection-usage.js';
 import type { CallGate } from '../rpc/call-gate.js';
 import { CONNECT_CALL_BYTES } from '../rpc/call-memory-accounting.js';
-import { reserveReply } from '../rpc/large-reply-backpressure.js';
+import { reserveReply, whileClientReads } from '../rpc/large-reply-backpressure.js';
 import { ENCODED_RESPONSES, EncodedResponses } from '../rpc/pre-encoded-responses.js';
 import { CALL, CALL_HOLDING, JSON_RESPONSE, RpcCall } from '../rpc/call-context-values.js';
 import { BINARY_OPTIONS, requestBytesMax } from '../rpc/request-decoding-limits.js';
@@ -165,7 +165,7 @@ async function withinWindow(
   const first = await attempt();
   if (!('space' in first)) return first;
   holding.add('bufferedBytes', bytesOf(request));
-  await first.space;
+  await whileClientReads(stream, first.space);
   return stream.destroyed ? undefined : respond(createAsyncIterable(request));
 }
 

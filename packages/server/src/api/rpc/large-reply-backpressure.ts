@@ -6,6 +6,11 @@ import { MethodOptions_IdempotencyLevel as Idempotency } from '@bufbuild/protobu
 const LARGE_REPLY_BYTES = 16 * 1024;
 const WINDOW_BYTES = 16 * 1024 * 1024;
 
+/** A wait is counted in ticks, so that a busy server does not take its own delay for a stall. */
+const TICK_MS = 250;
+const STALLED_TICKS_MAX = 8;
+const TICKS_MAX = 120;
+
 interface Stream {
   on(event: 'close', listener: () => void): unknown;
 }
@@ -20,6 +25,24 @@ export function reserveReply(stream: Http2Stream, method: DescMethod, bytes: num
   const window = WINDOWS.get(session) ?? new ReplyWindow();
   WINDOWS.set(session, window);
   return window.reserve(stream, bytes);
+}
+
+/**
+ * Waits for `space`, but only while the client reads, and for 30 s at most. A program that uses
+ * `fetch` may await the headers of all its responses before it reads any body.
+ */
+export async function whileClientReads(stream: Http2Stream, space: Promise<void>): Promise<void> {
+  let timer: NodeJS.Timeout | undefined;
+  await new Promise<void>((resolve) => {
+    let [ticks, progressTick, sentBytes] = [0, 0, 0];
+    timer = setInterval(() => {
+      const written = stream.session?.socket.bytesWritten ?? 0;
+      if (written >= sentBytes + LARGE_REPLY_BYTES) [progressTick, sentBytes] = [ticks, written];
+      if (++ticks > Math.min(progressTick + STALLED_TICKS_MAX, TICKS_MAX)) resolve();
+    }, TICK_MS);
+    void space.then(resolve);
+  });
+  clearInterval(timer);
 }
 
 /**
