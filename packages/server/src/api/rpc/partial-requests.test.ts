@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { PartialRequests } from './partial-requests.js';
+import { PartialRequests, type PartialRequest } from './partial-requests.js';
 
 const FREE = 16 * 1024;
 
@@ -22,6 +22,41 @@ describe('requests on their way', () => {
     expect(requests).toMatchObject({ bytes: 501, size: 3 });
     for (const partialRequest of partialRequests) partialRequest.end();
     expect(requests).toMatchObject({ bytes: 0, size: 0 });
+  });
+
+  it('all arrive, if they share a slow link and start again when they are refused', () => {
+    const requests = new PartialRequests({ bytesMax: 32_000, timeoutMs: 60_000 });
+    const uploads = new Set<{ request: PartialRequest; bytes: number }>();
+    const start = (): void => {
+      const upload = { request: requests.begin(() => uploads.delete(upload)), bytes: 0 };
+      uploads.add(upload);
+    };
+    let left = 120;
+    for (let round = 0; round < 200; round++) {
+      while (uploads.size < left) start();
+      vi.advanceTimersByTime(500);
+      for (const upload of uploads) {
+        upload.request.hold(FREE + (upload.bytes += 50));
+        expect(requests.bytes).toBeLessThanOrEqual(32_000);
+        if (upload.bytes < 1_000 || !uploads.delete(upload)) continue;
+        upload.request.end();
+        left -= 1;
+      }
+    }
+    expect(left).toBe(0);
+  });
+
+  it('keep their place only while they are arriving', () => {
+    const requests = new PartialRequests({ bytesMax: 1_000, timeoutMs: 60_000 });
+    const reported: string[] = [];
+    const [arriving, stalled, large] = ['arriving', 'stalled', 'large'].map((name) =>
+      requests.begin(() => reported.push(name)),
+    );
+    stalled!.hold(FREE + 200);
+    vi.advanceTimersByTime(3_000);
+    arriving!.hold(FREE + 200);
+    large!.hold(FREE + 700);
+    expect(reported).toEqual(['stalled']);
   });
 
   it('gives up the one that is too large alone', () => {

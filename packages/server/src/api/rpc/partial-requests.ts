@@ -3,6 +3,8 @@
  * never throttled because of other clients' large ones.
  */
 const FREE_BYTES = 16 * 1024;
+/** A request that has not grown for this long is no longer arriving. */
+const STALLED_MS = 2_000;
 
 /** Why the server gave up on a partially received request: memory limit or timeout. */
 export type PartialRequestRefusal = 'THROTTLED' | 'REQUEST_TIMEOUT';
@@ -25,7 +27,9 @@ export interface PartialRequestLimits {
  * could start a thousand maximum-size requests and never finish any.
  *
  * When the memory limit is exceeded, the oldest request is rejected first, because legitimate
- * requests arrive within milliseconds. Any request is rejected after the timeout.
+ * requests arrive within milliseconds. But the oldest that are still arriving may keep less than
+ * half of the limit. Otherwise, uploads that share a slow link and retry at once would displace
+ * each other just before their end. Any request is rejected after the timeout.
  */
 export class PartialRequests {
   readonly #limits: PartialRequestLimits;
@@ -72,9 +76,13 @@ export class PartialRequests {
   }
 
   #evictOldest(): void {
+    const stalledMs = performance.now() - STALLED_MS;
+    let spareBytes = this.#limits.bytesMax / 2;
     for (const partialRequest of this.#pending) {
       if (this.#bytes <= this.#limits.bytesMax) return;
-      if (partialRequest.counted > 0) partialRequest.refuse('THROTTLED');
+      const { counted, grewMs } = partialRequest;
+      if (counted < spareBytes && grewMs > stalledMs) spareBytes -= counted;
+      else if (counted > 0) partialRequest.refuse('THROTTLED');
     }
   }
 
@@ -94,6 +102,8 @@ export class PartialRequest {
   readonly startedMs = performance.now();
   /** Bytes of this request that count towards the memory limit. */
   counted = 0;
+  /** When `counted` last rose. */
+  grewMs = this.startedMs;
   /**
    * Cleared at the end. The outgrown tables of a long-lived `Set` keep former entries until the
    * next full garbage collection, and this function refers to all objects of a call.
@@ -115,6 +125,7 @@ export class PartialRequest {
     const counted = Math.max(0, bytes - FREE_BYTES);
     const more = counted - this.counted;
     this.counted = counted;
+    if (more > 0) this.grewMs = performance.now();
     if (more !== 0) this.#onChange(more, false);
   }
 
