@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import type { ServerOptionsInput } from './define-options.js';
-import { anonymousBytes, dataLimitOf } from './memory-warnings.js';
+import { anonymousBytes, dataLimitOf, unaryWriteBytes } from './memory-warnings.js';
 import { messageBytesMax, valueBytesPossible, writeBytesMax } from './message-sizes.js';
 import { resolveOptions } from './resolve-options.js';
 
@@ -59,4 +59,10 @@ it('measures the memory of a process that can open no file', () => {
   onTestFinished(() => rss.mockRestore());
   expect(anonymousBytes()).toBeGreaterThan(16 << 20);
   expect(rss).toHaveBeenCalled();
+});
+
+it('counts the request of a unary write only below the full limit, and if the write still fits', () => {
+  expect(unaryWriteBytes(MIB, 32 * MIB)).toBe(2 * MIB);
+  expect(unaryWriteBytes(MIB, 128 * MIB)).toBe(MIB);
+  expect(unaryWriteBytes(16 * MIB, 32 * MIB)).toBe(16 * MIB);
 });

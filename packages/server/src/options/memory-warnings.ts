@@ -64,6 +64,15 @@ export function dataLimitOf(limits: ParsedOptions['limits'] & BufferLimits, isSt
   return () => limits.dataBytesMax ?? dataBytesFor(limitBytes(), headroomBytes);
 }
 
+/**
+ * What a unary write counts towards `limits.requestBytesInFlightMax`. The call also keeps its
+ * request, for which only a server with the full default has memory to spare. Counting that copy
+ * must not make a valid write too large.
+ */
+export function unaryWriteBytes(bytes: number, inFlightMax: number): number {
+  return inFlightMax < BUFFERS.requestBytesInFlightMax && bytes <= inFlightMax / 4 ? 2 * bytes : bytes;
+}
+
 function sumOf(limits: BufferLimits): number {
   return limits.historyBytesMax + limits.pendingBytesMax + limits.requestBytesInFlightMax;
 }

@@ -17,6 +17,7 @@ import {
   type Result,
   type ZnodeStateMachine,
 } from '@zkl/state-machine';
+import { unaryWriteBytes } from '../../options/memory-warnings.js';
 import { NEEDS } from '../../security/auth/required-rights.js';
 import type { Permit } from '../../security/auth/permit.js';
 import { toConnectError } from '../rpc/connect-error.js';
@@ -158,9 +159,7 @@ export class UnaryRequests {
       if ('code' in operation) return end(operation);
       const completion = new WriteCompletion(this.#dependencies.replicatedLimits, client, encoded, operation);
       const request = { operation, hasWriteId: writeId !== undefined, deadlineMs: this.#deadline(context) };
-      // The call keeps its request too. That counts, but must not make a valid write too large.
-      const requestBytes = operation.byteLength <= owner.table.max.requestBytes / 4 ? operation.byteLength : 0;
-      const bytes = WRITE_BYTES + operation.byteLength + requestBytes;
+      const bytes = WRITE_BYTES + unaryWriteBytes(operation.byteLength, owner.table.max.requestBytes);
       return admitted(
         this.#dependencies,
         { permit, owner, bytes, awaits: credentials && awaitedBy(credentials) },
