@@ -54,7 +54,7 @@ it("ZooKeeper clients share the znodes with zkl's own clients, and appear in the
   expect(String((await client.call(requests.getData('/a'))).data)).toBe('two');
 });
 
-it('partial ZooKeeper frames count against the memory for requests, and the oldest is dropped', async () => {
+it('partial ZooKeeper frames count against the memory for requests, and one is dropped', async () => {
   const { address, log } = await startZklServer(cleanup, { limits: { requestBytesInFlightMax: 8 << 20 } });
   const partial = Buffer.alloc(1_000_000);
   partial.writeInt32BE(1_000_000);
