@@ -121,6 +121,25 @@ describe.skipIf(!hasChromium)('the cluster page', () => {
     expect(await elections.count()).toBeGreaterThan(0);
   });
 
+  it('a frozen server does not date a change of the members at its wake-up', async () => {
+    await using cleanup = new Cleanup();
+    const cluster = await ProcessCluster.of(cleanup, 4);
+    await cluster.serve(cluster.ids);
+    const leader = await cluster.untilLeader();
+    const [frozen, removed] = cluster.ids.filter((id) => id !== leader) as [number, number];
+    await cluster.stop([frozen]);
+    const server = cluster.start(frozen, '--console', 'on');
+    await server.event('serving');
+    server.child.kill('SIGSTOP');
+    const frozenMs = Date.now();
+    await cluster.client(leader).cluster.removeMembers([removed]);
+    await until('the stop counts as a freeze', () => Date.now() - frozenMs > 6_000);
+    server.child.kill('SIGCONT');
+    const page = await open(`http://${cluster.members[frozen]}`);
+    await page.getByRole('heading', { name: 'All 3 servers are up.' }).waitFor();
+    expect(await page.locator('.events li').filter({ hasText: 'was removed' }).allInnerTexts()).toEqual([]);
+  });
+
   it('the cluster page fits fifteen servers', async () => {
     await using cleanup = new Cleanup();
     const timing = { heartbeatMs: 1_000, electionTimeoutMs: 5_000, tickMs: 100 };

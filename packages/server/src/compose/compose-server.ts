@@ -45,6 +45,7 @@ export async function composeServer(server: ServerContext): Promise<ServerParts>
       logger,
     );
     const coordination = new Coordination(replica, { options, logger, owners, measures, bounds: dependencies.bounds });
+    coordination.inspection.activity.awakeMs = () => context.loopStalls.awakeMs;
     const { delivery, hub } = coordination.streams;
     const zookeeperAgeMs = (): number => api.zookeeper.oldestEventAgeMs;
     const watchLag = new WatchLag({ delivery, hub, history: replica.history, owners, zookeeperAgeMs });

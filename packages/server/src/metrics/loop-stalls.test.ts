@@ -32,3 +32,20 @@ it('counts nothing before the server serves, and one long pause as a second', ()
   tickAfter(20_025);
   expect(stalls.recent).toEqual({ blockedMs: 1_000, longestMs: 20_000 });
 });
+
+it('knows of a freeze before the first timer fires after it', () => {
+  let nowMs = 60_000;
+  let tick = (): void => undefined;
+  const every = (_: number, callback: () => void): (() => void) => ((tick = callback), () => undefined);
+  const stalls = new LoopStalls({ ...systemClock, monotonicMs: () => nowMs, every });
+  stalls.observingClock().every(25, () => undefined);
+  tick();
+  nowMs += 5_000;
+  expect(stalls.awakeMs).toBe(Infinity);
+  nowMs += 1;
+  expect(stalls.awakeMs).toBe(0);
+  tick();
+  nowMs += 25;
+  tick();
+  expect(stalls.awakeMs).toBe(25);
+});

@@ -5,6 +5,8 @@ const STALL_MS_MIN = 100;
 /** One long write, or a suspended machine, says nothing about the load. */
 const COUNTED_MS_MAX = 1_000;
 const WINDOW_MS = 30_000;
+/** Longer than any tick interval, and than the stalls of a busy machine. */
+const FREEZE_MS_MIN = 5_000;
 
 /**
  * The recent delays of the event loop, for `zkl status`. The metrics cannot tell them, because they
@@ -15,6 +17,8 @@ export class LoopStalls {
   /** Oldest first. Stalls do not overlap, so the window holds at most 300. */
   #stalls: { readonly endMs: number; readonly delayMs: number }[] = [];
   #hasServed = false;
+  #firedAtMs = Infinity;
+  #wokeAtMs = -Infinity;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -33,7 +37,8 @@ export class LoopStalls {
         return clock.every(periodMs, () => {
           const nowMs = clock.monotonicMs();
           if (nowMs - lastMs - periodMs > STALL_MS_MIN) this.#record(lastMs + periodMs, nowMs);
-          lastMs = nowMs;
+          if (nowMs - this.#firedAtMs > FREEZE_MS_MIN) this.#wokeAtMs = nowMs;
+          lastMs = this.#firedAtMs = nowMs;
           callback();
         });
       },
@@ -43,6 +48,12 @@ export class LoopStalls {
   /** Starts the record. The replay of the log blocks the event loop, but delays no client. */
   onServing(): void {
     this.#hasServed = true;
+  }
+
+  /** The time since the process was last frozen. It may read its sockets before a timer fires. */
+  get awakeMs(): number {
+    const nowMs = this.#clock.monotonicMs();
+    return nowMs - this.#firedAtMs > FREEZE_MS_MIN ? 0 : nowMs - this.#wokeAtMs;
   }
 
   /** `LoopStalls` in the proto. */

@@ -69,3 +69,40 @@ it('keeps the last 32 role changes, and the member changes that it saw while it 
   setVoters(1, 4);
   expect(activity.memberChanges.slice(2)).toEqual([{ atMs, epoch: 80, serverId: 3, votes: undefined, added: false }]);
 });
+
+it('leaves out the member changes that may have happened while it was frozen', () => {
+  const { replica } = new TestCoordination();
+  const onChange = vi.spyOn(replica.membership, 'onChange');
+  const list = vi.spyOn(replica.membership, 'committedList', 'get');
+  const activity = new RecentActivity(replica);
+  const ids = [1];
+  const addAfter = (ms: number, id: number): void => {
+    vi.advanceTimersByTime(ms);
+    list.mockReturnValue(memberListOf([[...ids, id]]));
+    ids.push(id);
+    onChange.mock.calls[0]![0]();
+  };
+  const setServing = (caughtUp: boolean): void => activity.onStatus({ ...replica.node.status, caughtUp });
+  addAfter(0, 2);
+  setServing(true);
+  let wokeAtMs = Date.now() + 25_000;
+  activity.awakeMs = () => Date.now() - wokeAtMs;
+  // This change was waiting in a socket, and the next comes with the catch-up.
+  addAfter(25_000, 3);
+  vi.advanceTimersByTime(500);
+  setServing(false);
+  addAfter(9_900, 4);
+  setServing(true);
+  addAfter(0, 5);
+
+  wokeAtMs = Date.now() + 3_000;
+  addAfter(3_001, 6);
+  setServing(false);
+  setServing(true);
+  addAfter(1, 7);
+
+  // With a long election timeout, the server is not dropped.
+  wokeAtMs = Date.now() + 3_000;
+  addAfter(13_000, 8);
+  expect(activity.memberChanges.map(({ serverId }) => serverId)).toEqual([5, 7, 8]);
+});

@@ -31,6 +31,8 @@ export class RecentActivity {
   removedIds: number[] = [];
   /** Oldest first, without those that the server caught up with after its start or a long pause. */
   memberChanges: MemberChange[] = [];
+  /** The time since the process was last frozen. Set by the composer, which measures it. */
+  awakeMs = (): number => Infinity;
   #votes: ReadonlyMap<number, boolean> = new Map();
   readonly #replica: Replica;
   readonly #seconds: { readonly second: number; writes: number; epoch: number; readonly peers: NodeStatus['peers'] }[] =
@@ -59,10 +61,15 @@ export class RecentActivity {
     if (current === undefined) return;
     const hasJustServed = this.roleChanges.length > 1 && Date.now() - current.atMs < PAUSE_MS_MAX;
     if (!current.serving && !hasJustServed) return;
+    const atMs = current.serving ? Date.now() : current.atMs;
+    // Until a frozen server has rejoined, a change that it learns of may be as old as the freeze.
+    const wokeAtMs = Date.now() - this.awakeMs();
+    const hasRejoined = this.roleChanges.some((change) => change.serving && change.atMs > wokeAtMs);
+    if (!hasRejoined && atMs - wokeAtMs < PAUSE_MS_MAX) return;
     const changes = [...new Set([...before.keys(), ...after.keys()])]
       .filter((id) => before.get(id) !== after.get(id))
       .map((id) => ({
-        atMs: current.serving ? Date.now() : current.atMs,
+        atMs,
         epoch: current.epoch,
         serverId: id,
         votes: after.get(id),
