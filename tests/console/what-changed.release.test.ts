@@ -4,6 +4,7 @@ import type { Locator, Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
 import { hashOf, POLICY, startGuarded, tokenOf } from '../auth/support.js';
 import { Cleanup } from '../support/cleanup.js';
+import { openSession } from './clients.js';
 import { expectAccessible, expectNoOverflow, hasChromium, screenshot, signIn, useChromium } from './harness.js';
 import {
   append,
@@ -207,8 +208,10 @@ describe.skipIf(!hasChromium)('what the console says has changed', () => {
     const { client, page } = await start(cleanup, znodes, '#/tree/shop');
     await client.delete('/shop/gone');
     await client.deleteRecursive('/shop');
-    const names = page.getByRole('list', { name: 'Deleted znodes' }).locator('b');
+    const names = page.getByRole('list', { name: 'Deleted with it' }).locator('b');
+    const earlier = page.getByRole('list', { name: 'Deleted before it' }).locator('b');
     await expect.poll(() => names.allTextContents()).toEqual(['name', 'stock', 'stock/sku-1']);
+    expect(await earlier.allTextContents()).toEqual(['gone']);
     await page.getByText(/Deleted\s+\d\d:\d\d:\d\d/).waitFor();
     await atBothWidths(page, 'deleted-subtree');
     await expectAccessible(page);
@@ -220,12 +223,31 @@ describe.skipIf(!hasChromium)('what the console says has changed', () => {
 
     for (const path of ['/steps/a', '/steps']) await client.delete(path);
     await goTo(page, '/steps');
-    await expect.poll(() => names.allTextContents()).toEqual(['a']);
+    await expect.poll(() => earlier.allTextContents()).toEqual(['a']);
 
     await createChildren(client, '/large', 10_500);
     await client.deleteRecursive('/large');
     await goTo(page, '/large');
     await page.getByText(/at least 10,000 znodes.*Only 200 are listed/).waitFor();
+    await page.getByText('deleted before it may be missing').waitFor();
+  });
+
+  it('a list of deleted znodes gives no exact number if the server has forgotten some', async () => {
+    await using cleanup = new Cleanup();
+    const { baseUrl, client } = await startConsole(cleanup, { limits: { historyChangesMax: 100 } });
+    const paths = Array.from({ length: 150 }, (_, index) => `/steps/${index}`);
+    for (const path of ['/steps', ...paths]) await client.create(path, 'x');
+    for (const path of [...paths, '/steps']) await client.delete(path);
+    const page = await open(baseUrl, '#/tree/steps');
+    await page.getByText(/Deleted before it: at least \d+ znodes/).waitFor();
+  });
+
+  it("a session's state and End session are in view on a phone", async () => {
+    await using cleanup = new Cleanup();
+    const { baseUrl } = await startConsole(cleanup);
+    await openSession(cleanup, { endpoints: [baseUrl], name: 'billing-worker-7f9c6d#120' });
+    const page = await open(baseUrl, '#/sessions', { viewport: PHONE });
+    await atBothWidths(page, 'sessions', () => expectInView(row(page, 'billing'), 'End session'));
   });
 
   it('the filter says that nothing matches beside an expanded znode, and Enter opens a match', async () => {

@@ -91,6 +91,8 @@ describe('a preview', () => {
     ['a:\n b', 'a:\n\tb', 'a: ', '·b', '\\tb'],
     ['on', 'on\n', 'on', '', '\\n'],
     ['né', 'nè', '', 'né', 'nè'],
+    ['KEY\\nM', 'KEY\nM', 'KEY', '0x5c6e4d', '0x0a4d'],
+    ['', '""', '', '""', '0x2222'],
     ['same', 'same', '', 'same', 'same'],
   ])('tells %j from %j', (one, other, common, before, after) => {
     expect(previewChange(encode(one), encode(other))).toEqual({ common, before, after });

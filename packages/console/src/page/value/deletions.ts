@@ -1,6 +1,5 @@
 /** Reads what the versions of a znode do not show about its deletion. */
-import { listChanges } from '@zkl/client-sdk/internal/tools';
-import type { Client } from '@zkl/client-sdk/web';
+import { listChanges, type PastChange } from '@zkl/client-sdk/internal/tools';
 import { useRef } from 'preact/hooks';
 import { usePolled, type Poll, type Polled } from '../app-shell/poll-while-visible.js';
 
@@ -22,30 +21,39 @@ export function useDeletionTime(path: string, zxid: bigint): number | undefined 
   }).value?.atMs;
 }
 
-interface Descendants {
+export interface Descendants {
   readonly paths: readonly string[];
+  /** False if the page limit was reached, or if the server has forgotten some of the writes. */
   readonly isComplete: boolean;
 }
 
-async function readDeleted(
-  client: Client,
-  root: string,
-  zxid: bigint,
-  options: { from?: bigint; signal: AbortSignal },
-): Promise<Descendants> {
-  const { changes } = await listChanges(client, root, zxid, () => true, { ...options, pagesMax: PAGES_MAX });
-  const below = changes.filter(({ type, path }) => type === 'deleted' && path !== root);
-  const isComplete = changes.some((change) => change.path === root && change.zxid === zxid);
-  return { paths: [...new Set(below.map(({ path }) => path))], isComplete };
+const NONE: Descendants = { paths: [], isComplete: true };
+
+function deletedBelow(root: string, changes: readonly PastChange[], exceptZxid?: bigint): Set<string> {
+  const deleted = changes.filter(({ type, path, zxid }) => type === 'deleted' && path !== root && zxid !== exceptZxid);
+  return new Set(deleted.map(({ path }) => path));
 }
 
 /**
- * The descendants that the write `zxid` deleted with `path`. If it deleted none, they are those of
- * earlier writes, because some clients delete a subtree one znode at a time.
+ * The descendants that the write `zxid` deleted with `root`, and those that earlier writes deleted.
+ * Some clients delete a subtree in batches, or one znode at a time.
  */
-export function useDeletedDescendants(path: string, zxid: bigint): Polled<Descendants> {
+export function useDeletedDescendants(root: string, zxid: bigint): Polled<Record<'last' | 'earlier', Descendants>> {
   return useOnce(async (client, signal) => {
-    const last = await readDeleted(client, path, zxid, { from: zxid, signal });
-    return last.paths.length > 0 ? last : readDeleted(client, path, zxid, { signal });
+    const list = (start: { readonly from?: bigint }) =>
+      listChanges(client, root, zxid, () => true, { ...start, signal, pagesMax: PAGES_MAX });
+    const last = await list({ from: zxid });
+    // An ephemeral znode has neither listed changes nor children.
+    if (last.changes.length === 0) return { last: NONE, earlier: NONE };
+    const all = await list({});
+    const [lastPaths, allPaths] = [deletedBelow(root, last.changes), deletedBelow(root, all.changes, zxid)];
+    const paths = [...allPaths].filter((path) => !lastPaths.has(path));
+    const hasStart =
+      all.rememberedAfter === 0n || all.changes.some(({ path, type }) => path === root && type === 'created');
+    return {
+      last: { paths: [...lastPaths], isComplete: last.changes.some(({ path }) => path === root) },
+      // If none is remembered, the history's own note says how far the server remembers.
+      earlier: { paths, isComplete: all.changes.at(-1)?.zxid === zxid && (hasStart || paths.length === 0) },
+    };
   });
 }

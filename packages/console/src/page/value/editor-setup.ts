@@ -48,6 +48,8 @@ const theme = EditorView.theme({
   '.cm-changedLine::before': { content: '"+"', left: '0.6ch' },
   '.cm-deletedLine::before': { content: '"-"', left: '-1.9ch' },
   '.cm-collapsedLines': { background: 'var(--soft) !important', color: 'var(--muted) !important' },
+  // Few fonts have the default marks.
+  '.cm-collapsedLines::before, .cm-collapsedLines::after': { display: 'none' },
   '.cm-searchMatch': { background: tint('--warn', 25) },
   '.cm-panels': { background: 'var(--soft)', color: 'var(--ink)', borderColor: 'var(--line)' },
   '.cm-button, .cm-textfield': {
@@ -82,6 +84,9 @@ export function formatExtension(format: Format): Extension {
  */
 export function createView(host: HTMLElement, doc: string, label: string, extensions: Extension): EditorView {
   const root = host.shadowRoot ?? host.attachShadow({ mode: 'open' });
+  // All views share one style sheet. Firefox reuses the styles that it has computed for a removed
+  // root with the same sheets, and so misses the rules that this view adds.
+  root.adoptedStyleSheets = [new CSSStyleSheet()];
   const common = [
     theme,
     specialCharacters,

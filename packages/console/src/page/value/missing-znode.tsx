@@ -5,7 +5,7 @@ import { LOCAL, may } from '../app-shell/connection.js';
 import { linkTo } from '../app-shell/view-links.js';
 import { parentOf } from '../znode-paths.js';
 import { Empty } from '../ui/empty-state.js';
-import { useDeletedDescendants } from './deletions.js';
+import { useDeletedDescendants, type Descendants } from './deletions.js';
 import { undoCommand } from './equivalent-commands.js';
 
 const POLL_MS = 1_000;
@@ -51,18 +51,32 @@ export function MissingZnode({ path, deletedAt }: { readonly path: string; reado
 function FormerDescendants({ path, zxid }: { readonly path: string; readonly zxid: bigint }) {
   const { value, error } = useDeletedDescendants(path, zxid);
   if (error !== undefined) return <p class="notice">Its former children cannot be listed. {messageOf(error)}</p>;
-  if (value === undefined || value.paths.length === 0) return null;
-  const { paths, isComplete } = value;
+  if (value === undefined) return null;
+  const { last, earlier } = value;
+  if (last.paths.length + earlier.paths.length === 0 && earlier.isComplete) return null;
+  return (
+    <div class="children deleted">
+      <DeletedList title="Deleted with it" path={path} {...last} />
+      <DeletedList title="Deleted before it" path={path} {...earlier} />
+      {earlier.paths.length === 0 && !earlier.isComplete && (
+        <p class="quiet">Znodes that were deleted before it may be missing here.</p>
+      )}
+    </div>
+  );
+}
+
+function DeletedList({ title, path, paths, isComplete }: Descendants & Readonly<Record<'title' | 'path', string>>) {
+  if (paths.length === 0) return null;
   // The upper levels are kept, because their pages list the lower ones.
   const listed = paths.toSorted((a, b) => a.split('/').length - b.split('/').length).slice(0, LISTED_MAX);
   return (
-    <div class="children deleted">
+    <>
       <p class="quiet">
-        Deleted below it: {!isComplete && 'at least '}
+        {title}: {!isComplete && 'at least '}
         {plural(paths.length, 'znode')}, not counting ephemeral ones.
         {paths.length > LISTED_MAX && ` Only ${LISTED_MAX} are listed.`} Open one to restore it.
       </p>
-      <ul aria-label="Deleted znodes">
+      <ul aria-label={title}>
         {listed.toSorted().map((below) => (
           <li key={below}>
             <a href={linkTo('tree', below)} title={escapeControls(below)}>
@@ -71,6 +85,6 @@ function FormerDescendants({ path, zxid }: { readonly path: string; readonly zxi
           </li>
         ))}
       </ul>
-    </div>
+    </>
   );
 }

@@ -1,5 +1,5 @@
 import { escapeControls, hexOf } from '../format.js';
-import { decodeText } from './value-text.js';
+import { decodeText, equalData } from './value-text.js';
 
 const PREVIEW_BYTES = 120;
 /** The number of unchanged bytes that precede the first difference in a preview. */
@@ -14,19 +14,19 @@ function characterStart(data: Uint8Array, index: number): number {
 }
 
 /** Leading white space is made visible, because it may be all that has changed. */
-function excerpt(bytes: Uint8Array): string {
-  const text = bytes.includes(0) ? undefined : decodeText(bytes);
+function excerpt(bytes: Uint8Array, asHex = false): string {
+  const text = asHex || bytes.includes(0) ? undefined : decodeText(bytes);
   if (text === undefined) return hexOf(bytes);
   const marked = text.replace(/^\s+/, (space) => escapeControls(space).replaceAll(' ', '·'));
   return escapeControls(marked.replace(/[ \t]*\r?\n[ \t]*/g, ' '));
 }
 
 /** One short line of a value, from the byte at `start`. It keeps no reference to the data. */
-export function previewValue(data: Uint8Array | null, start = 0): string {
+export function previewValue(data: Uint8Array | null, start = 0, asHex = false): string {
   if (data === null) return 'null';
   if (data.length === 0) return '""';
   const end = characterStart(data, start + PREVIEW_BYTES);
-  return `${excerpt(data.subarray(start, end))}${end < data.length ? '…' : ''}`;
+  return `${excerpt(data.subarray(start, end), asHex)}${end < data.length ? '…' : ''}`;
 }
 
 /** The index of the first difference, or of the word that contains it; 0 if there is none. */
@@ -53,9 +53,15 @@ export function previewChange(
 ): ChangePreview {
   const start = before && after ? differenceStart(before, after) : 0;
   const from = before ? characterStart(before, Math.max(0, start - CONTEXT_BYTES)) : 0;
+  // A line break reads like the two characters of its escape, and no data like the text null.
+  const asHex =
+    before !== undefined &&
+    after !== undefined &&
+    previewValue(before, start) === previewValue(after, start) &&
+    !equalData(before, after);
   return {
     common: before ? `${from > 0 ? '…' : ''}${excerpt(before.subarray(from, start))}` : '',
-    before: before === undefined ? '' : previewValue(before, start),
-    after: after === undefined ? '' : previewValue(after, start),
+    before: before === undefined ? '' : previewValue(before, start, asHex),
+    after: after === undefined ? '' : previewValue(after, start, asHex),
   };
 }
