@@ -43,10 +43,7 @@ export async function readCpuProfile(path: string, timeoutMs: number): Promise<C
 
 /** The same profile with the places in the sources of a program that was bundled with its map. */
 export async function toSources(profile: CpuProfile, program: string): Promise<CpuProfile> {
-  const text = await readFile(program, 'utf8');
-  const encoded = /\/\/# sourceMappingURL=data:application\/json;[^,]*base64,(\S+)\s*$/.exec(text)?.[1];
-  if (encoded === undefined) return profile;
-  const map = new SourceMap(JSON.parse(Buffer.from(encoded, 'base64').toString()) as SourceMapPayload);
+  const map = new SourceMap(JSON.parse(await readFile(`${program}.map`, 'utf8')) as SourceMapPayload);
   const inSources = (frame: Frame): Frame => {
     if (!frame.url.endsWith(program)) return frame;
     const entry = map.findEntry(frame.lineNumber, frame.columnNumber);

@@ -38,7 +38,8 @@ export async function buildFile(entry: string, outDir: string, esbuildPlugins: P
     outDir,
     skipNodeModulesBundle: true,
     noExternal: [/^@zkl\//],
-    sourcemap: 'inline',
+    // A process keeps the text of its modules, so inline maps would add to its measured memory.
+    sourcemap: true,
     esbuildPlugins,
     esbuildOptions: (options) => {
       options.conditions = ['@zkl/source'];
