@@ -44,7 +44,7 @@ describe.skipIf(!hasChromium)('the console', () => {
 
     await cluster.untilUp();
     await cluster.stop([next]);
-    await event(page, /Epoch 3, .* after the leader shut down/).waitFor();
+    await event(page, /Epoch 3, after the leader shut down/).waitFor();
     expect(await transfer.textContent()).toBe(text);
     await page.reload();
     await transfer.getByText('after a leadership transfer').scrollIntoViewIfNeeded();
